@@ -6,6 +6,7 @@
 #   bench/run.sh inspector [OPTIONS]         the inspector: how long it takes to show much, and what it costs the broker
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
 #   bench/run.sh replication [OPTIONS]       three brokers: acks=all, follower catch-up and restarts
+#   bench/run.sh healing [OPTIONS]           the cost of the scrubber, and the bytes that a repair transfers
 #   bench/run.sh security [OPTIONS]          the cost of ACLs, over the network
 #   bench/run.sh sharing [OPTIONS]           the locks and cache lines that event loops share
 #   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
@@ -25,6 +26,10 @@ case ${1:-} in
   coordinators)
     ninja -C build/bench cordwood bench/coordinator_load >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/coordinators.py "${@:2}"
+    ;;
+  healing)
+    ninja -C build/bench cordwood bench/broker_load >/dev/null
+    CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/healing.py "${@:2}"
     ;;
   replication | security)
     ninja -C build/bench cordwood "bench/$1_load" >/dev/null

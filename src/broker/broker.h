@@ -93,7 +93,7 @@ class Broker {
     protocol::Network* network = nullptr;
     // If set, all other work that has threads of its own runs here: background(), the metadata thread of a cluster
     // member, the request worker, group commits and the cleaner. With the two executors above and a simulated network,
-    // a cluster member then starts no thread and never waits for one.
+    // the broker then starts no thread and never waits for one.
     Executor* background_executor = nullptr;
     // A cluster member calls this on its metadata thread when its logs are recovered and requests may come. That is
     // shortly before it is unfenced, and therefore the time to begin listening. A member ignores `loading_grace` and

@@ -77,6 +77,15 @@ TEST_F(PageCache, PrefetchLoadsTheRange) {
   EXPECT_TRUE(file->prefetch({kFileSize.value - 1}, {1 * MiB}));
 }
 
+TEST_F(PageCache, AReadWithoutCachingNeitherLoadsNorEvictsPages) {
+  ByteVector piece(256 * KiB);
+  file->read_without_caching(kMiddle, piece).value();
+  EXPECT_TRUE(file->is_cached(kMiddle, {std::ssize(piece)}));
+  if (!evict({0})) GTEST_SKIP() << "the file system keeps all pages in memory";
+  EXPECT_EQ(file->read_without_caching({0}, piece).value(), piece.size());
+  EXPECT_FALSE(file->is_cached({64 * KiB}, {1}));
+}
+
 // The invalid descriptor makes every system call fail, so a result of true cannot come from the kernel.
 TEST(PageCacheFallback, TrustsTheLastWritesUntilAMiss) {
   PageCacheProbe probe(Method::mincore);

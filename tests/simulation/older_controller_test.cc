@@ -244,5 +244,26 @@ TEST_F(OlderController, OnceAcceptedReplicatesAgainWhenTheLeaderEpochHasCaughtUp
   for (const int node : {2, 3}) EXPECT_TRUE(cluster_.log_bytes(node, orders_) == cluster_.log_bytes(1, orders_));
 }
 
+TEST_F(OlderController, BatchesWithALowerLeaderEpochAreNotTakenForCorrupt) {
+  back_up();
+  raise_leader_epoch();
+  stop_all();
+  const std::int32_t old_epoch = cluster_.state(orders_).leader_epoch;
+  restore(backup_);
+  accept_on_all_brokers();
+  start_all();
+  for (const char* value : {"low", "lower"}) cluster_.produce(orders_, {value}, Acks::leader);
+  cluster_.run_for({5'000});
+  cluster_.fetch(cluster_.leader(orders_), orders_);
+  cluster_.run_for({5'000});
+  for (const int node : {1, 2, 3}) cluster_.machine(node).crash();
+  start_all();
+  cluster_.wait_until([&] { return cluster_.leader(orders_) != kNoLeader; });
+  while (cluster_.state(orders_).leader_epoch <= old_epoch) restart_leader();
+  cluster_.wait_until_in_sync(orders_);
+  EXPECT_THAT(cluster_.consume(orders_), ElementsAre("late", "low", "lower"));
+  for (const int node : {2, 3}) EXPECT_TRUE(cluster_.log_bytes(node, orders_) == cluster_.log_bytes(1, orders_));
+}
+
 }  // namespace
 }  // namespace cordwood::broker::simulation::older_controller_test

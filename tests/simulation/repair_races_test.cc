@@ -41,6 +41,33 @@ TEST_F(CombinedFaultsTest, AnEpochFileThatWasRebuiltFromACorruptBatchIsRebuiltAg
   expect_healed();
 }
 
+TEST_F(CombinedFaultsTest, AFetchFromBeforeTheLossDoesNotMakeAReplicaElectable) {
+  cluster_.partition(1, 3);
+  open(3, file(15))->truncate({kBatchBytes}).value();
+  cluster_.fetch(3, orders_, Offset{16});
+  cluster_.wait_until([&] {
+    const RepairStatus status = repairs(3);
+    return status.replicas.contains(orders_) && status.replicas.at(orders_).condition == ReplicaCondition::catching_up;
+  });
+  ASSERT_EQ(cluster_.isr(orders_), (std::vector{1, 2}));
+
+  protocol::FetchRequest late = fetch_request(orders_, Offset{18});
+  late.replica_state = {.replica_id = 3, .replica_epoch = cluster_.broker(3).broker_epoch()};
+  late.topics.at(0).topic_id = cluster_.image()->topic(orders_.topic)->id;
+  late.topics.at(0).partitions.at(0).current_leader_epoch = cluster_.state(orders_).leader_epoch;
+  cluster_.call<protocol::FetchResponse>(1, late);
+  cluster_.run_for({3'000});
+  ASSERT_EQ(cluster_.isr(orders_), (std::vector{1, 2, 3}));
+  EXPECT_TRUE(is_recorded_as_lost(cluster_.state(orders_), NodeId{3}));
+
+  for (const int node : {2, 1}) cluster_.stop(node);
+  cluster_.run_for({3'000});
+  EXPECT_EQ(cluster_.leader(orders_), kNoLeader);
+  cluster_.heal();
+  for (const int node : {2, 1}) cluster_.start(node);
+  expect_healed();
+}
+
 class CombinedCompactedFaultsTest : public DiskFaultTest {
  protected:
   CombinedCompactedFaultsTest()

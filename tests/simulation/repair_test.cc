@@ -123,6 +123,31 @@ TEST_F(RepairTest, AFlippedLastBatchIsFoundWithoutACheckpoint) {
   expect_healed();
 }
 
+// A power cut does this, and so does a file system snapshot that is rolled back.
+TEST_F(RepairTest, ALastLeaderThatHasLostItsEndWithoutATraceCopiesIt) {
+  kill_all();
+  apply(Damage::short_tail, 1);
+  for (const char* name : {"/data/replication-offset-checkpoint", "/data/recovery-point-offset-checkpoint"}) {
+    disk(1).remove_file(name).has_value();
+  }
+  start_all();
+  expect_healed();
+  EXPECT_EQ(repairs(1).copied_bytes, std::uint64_t{2 * kBatchBytes});
+}
+
+TEST_F(RepairTest, ALastLeaderThatWasOnlyKilledDoesNotWaitLongForTheOthers) {
+  kill_all();
+  cluster_.start(1);
+  cluster_.run_for({8'000});
+  EXPECT_EQ(cluster_.leader(orders_), kNoLeader);
+  cluster_.run_for({4'000});
+  EXPECT_EQ(cluster_.leader(orders_), 1);
+  EXPECT_EQ(repairs(1).faults + repairs(1).repairs + repairs(1).losses, 0u);
+  EXPECT_EQ(cluster_.journal().count("broker1 ERROR") + cluster_.journal().count("broker1 WARN orders-0"), 0u);
+  for (const int node : {2, 3}) cluster_.start(node);
+  expect_healed();
+}
+
 TEST_F(RepairTest, ARestoredLeaderCopiesWhatItLacksBeforeItLeads) {
   stop_all();
   const std::unique_ptr<io::MemFileSystem> backup = disk(1).process_crash_clone();
@@ -306,6 +331,42 @@ TEST_F(RepairTest, ACorruptTimestampDoesNotMakeASegmentExpire) {
   EXPECT_EQ(repairs(1).repairs, 1u);
   expect_healed();
 }
+
+// --- leader epochs ---
+
+// Offsets 6 and 7 have a higher leader epoch than the later ones, as in a log that has outlived its controller's metadata.
+class UnorderedEpochs : public RepairTest, public testing::WithParamInterface<When> {
+ protected:
+  void SetUp() override {
+    write(18);
+    stop_all();
+    for (const int node : {1, 2, 3}) {
+      for (const std::int64_t batch : {1, 2}) {
+        open(node, file(5))->write_at({batch * kBatchBytes + 15}, ByteVector{std::byte{1}}).value();
+      }
+      disk(node).remove_file("/data/recovery-point-offset-checkpoint").value();
+    }
+    if (GetParam() == When::killed) {
+      for (const int node : {1, 2, 3}) disk(node).remove_file("/data/.kafka_cleanshutdown").value();
+    }
+    start_all();
+  }
+};
+
+TEST_P(UnorderedEpochs, ThatAllReplicasHaveAreKept) {
+  expect_healed();
+  for (const int node : {1, 2, 3}) EXPECT_EQ(repairs(node).losses, 0u) << node;
+}
+
+TEST_P(UnorderedEpochs, AreCopiedByARepair) {
+  expect_healed();
+  stop_all();
+  remove_segment(1, 5);
+  start_all();
+  expect_healed();
+}
+
+INSTANTIATE_TEST_SUITE_P(, UnorderedEpochs, testing::Values(When::stopped, When::killed));
 
 // --- producers ---
 

@@ -80,17 +80,56 @@ TEST_F(CompactedRepairTest, ACorruptBatchOfACleanedSegmentIsRepaired) {
   EXPECT_EQ(read_all().back(), expected.back());
 }
 
-TEST_F(CompactedRepairTest, AShortenedSegmentIsNotTakenForACompactedOne) {
+enum class Loss : std::uint8_t { shortened, removed };
+enum class Compaction : std::uint8_t { before_the_loss, after_it };
+enum class Stop : std::uint8_t { clean, killed };
+
+// Every key is written once, so compaction removes nothing. The segments begin at offsets 0, 5, 10 and 15.
+class CompactedLoss : public CompactedRepairTest,
+                      public testing::WithParamInterface<std::tuple<Loss, Compaction, Stop>> {};
+
+TEST_P(CompactedLoss, IsNotTakenForCompaction) {
+  const auto [loss, compaction, stop] = GetParam();
+  const auto run_cleaner = [this](bool is_on) {
+    for (const int node : {1, 2, 3}) cluster_.machine(node).config().given["log.cleaner.enable"] = fmt::to_string(is_on);
+  };
+  stop_all();
+  run_cleaner(compaction == Compaction::before_the_loss);
+  for (const int node : {1, 2, 3}) cluster_.machine(node).config().scrub_bytes_per_second = {0};
+  start_all();
   for (int i = 0; i < 18; ++i) {
     written_.push_back(fmt::format("{:02}", i));
     put(std::string(1, static_cast<char>('a' + i)), written_.back());
-    cluster_.run_for({10});
+    cluster_.run_for({i % 5 == 0 ? 1'000 : 10});
   }
-  stop_all();
-  open(1, file(5))->truncate({3 * kBatchBytes}).value();
-  for (const int node : {1, 2, 3}) cluster_.machine(node).config().log_initial_task_delay_ms = {600'000};
+  cluster_.run_for({2'000});
+  ASSERT_EQ(cluster_.journal().count("orders-0: compacted offsets") > 0, compaction == Compaction::before_the_loss);
+  stop == Stop::killed ? kill_all() : stop_all();
+  loss == Loss::removed ? remove_segment(1, 5) : open(1, file(5))->truncate({3 * kBatchBytes}).value();
+  disk(1).remove_file(file(5, ".timeindex")).has_value();
+  run_cleaner(true);
   start_all();
+  cluster_.run_for({5'000});
+  wait_until_healed();
+  elect_preferred();
   EXPECT_EQ(read_all(), written_);
+}
+
+INSTANTIATE_TEST_SUITE_P(, CompactedLoss,
+                         testing::Combine(testing::Values(Loss::shortened, Loss::removed),
+                                          testing::Values(Compaction::before_the_loss, Compaction::after_it),
+                                          testing::Values(Stop::clean, Stop::killed)));
+
+TEST_F(CompactedRepairTest, TheCleanerHasACorruptBatchRepaired) {
+  cluster_.stop(3);
+  cluster_.machine(3).config().scrub_bytes_per_second = {0};
+  cluster_.start(3);
+  put("kept", "yes");
+  cluster_.wait_until_in_sync(orders_);
+  flip(3, 0);
+  churn();
+  EXPECT_EQ(repairs(3).repairs, 1u);
+  EXPECT_EQ(cluster_.journal().count("cannot compact"), 0u);
 }
 
 TEST_F(CompactedRepairTest, CompactionIsNotTakenForAFaultAfterAKill) {
@@ -126,6 +165,18 @@ TEST_F(DeletionTest, AFollowerSavesTheLogStartBeforeTheDeletionIsAcknowledged) {
     EXPECT_EQ(storage::read_offset_checkpoint(disk(node), "/data/log-start-offset-checkpoint").value().at(orders_),
               Offset{17});
   }
+}
+
+TEST_F(DeletionTest, AWrongDigitInTheLogStartCheckpointDeletesNothing) {
+  ASSERT_EQ(delete_records(2).error_code, ErrorCode::NONE);
+  stop_all();
+  storage::write_offset_checkpoint(disk(1), "/data/log-start-offset-checkpoint", {{orders_, Offset{12}}}).value();
+  start_all();
+  wait_until_healed();
+  elect_preferred();
+  cluster_.run_for({5'000});
+  for (const int node : {1, 2, 3}) EXPECT_EQ(cluster_.log(node, orders_).log_start_offset(), Offset{2}) << node;
+  EXPECT_EQ(read_all(Offset{2}), Values(written_.begin() + 2, written_.end()));
 }
 
 TEST_F(DeletionTest, AFullFollowerFollowsTheLogStart) {

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <future>
 #include <utility>
 
 #include "broker/configs/cluster_settings.h"
@@ -35,6 +34,7 @@ Result<std::unique_ptr<SingleNode>> SingleNode::open(Broker& broker) {
   options.on_directory_failure = [self = node.get(), directory = options.metadata_dir] {
     self->fail({Errc::io, fmt::format("the metadata log directory {} has failed", directory)});
   };
+  options.executor = node->shared_executor();
   node->controller_ = TRY(metadata::Controller::open(broker.environment(), broker.logs(), std::move(options)));
   return node;
 }
@@ -67,12 +67,9 @@ Result<void> SingleNode::load_logs(Broker::StartOptions options) {
   TRY(broker().logs().load(std::move(callbacks)));
   skip_producer_ids_in_use(broker());
   // The controller's thread is also told of logs that load late, so the two cannot overlap.
-  std::promise<void> applied;
-  controller_->run_between_changes([&](const metadata::Image&) {
-    broker().partitions().begin_with(controller_->image());
-    applied.set_value();
-  });
-  applied.get_future().wait();
+  controller_->run_between_changes(
+      [this](const metadata::Image&) { broker().partitions().begin_with(controller_->image()); });
+  controller_->wait_until_idle();
   return {};
 }
 

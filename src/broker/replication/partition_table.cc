@@ -38,7 +38,7 @@ PartitionTable::PartitionTable(NodeId this_node, storage::LogManager& logs, Conf
 void PartitionTable::begin_with(const std::shared_ptr<const metadata::Image>& image) {
   follow(metadata::Image{}, image, IsNew::no);
   warnings_.summarize();
-  if (healer() != nullptr) healer()->end_start();
+  if (healer() != nullptr) healer()->set_starting(false);
 }
 
 const PartitionTable::Withheld& PartitionTable::withheld() const {
@@ -250,7 +250,9 @@ void PartitionTable::log_loaded(const TopicPartition& partition, const metadata:
   if (topic && state != nullptr && holds_replica(*state, this_node_)) {
     // Settings that changed meanwhile did not reach it.
     if (auto log = logs_.find(partition)) log->update_config(config_of_(image, partition.topic));
+    if (healer() != nullptr) healer()->set_starting(!failed_creations_.contains(partition));
     add(*topic, partition.partition, *state, image, IsNew::no);
+    if (healer() != nullptr) healer()->set_starting(false);
     // A topic that was deleted and made again has two logs of one name to wait for.
     if (!find(partition) && logs_.is_loading(partition)) return;
   }

@@ -24,7 +24,9 @@ Result<Config> node_config(const ClusterOptions& options, NodeId node, const std
       {"transaction.state.log.min.isr", std::to_string(std::min(options.brokers, 2))},
       {"group.initial.rebalance.delay.ms", "0"},
   };
-  if (node == kController) {
+  if (options.is_single_node) {
+    settings.emplace_back("listeners", "PLAINTEXT://broker1:9092,CONTROLLER://broker1:9093");
+  } else if (node == kController) {
     settings.emplace_back("listeners", "PLAINTEXT://controller:9092,CONTROLLER://controller:9093");
   } else {
     settings.emplace_back("process.roles", "broker");
@@ -53,12 +55,13 @@ Result<std::unique_ptr<SimulatedCluster>> SimulatedCluster::create(const Cluster
   std::unique_ptr<SimulatedCluster> cluster(new SimulatedCluster(options.seed));
   for (std::int32_t id = 1; id <= options.brokers; ++id) cluster->brokers_.push_back(NodeId{id});
   std::vector<NodeId> nodes = cluster->brokers_;
-  nodes.push_back(kController);
+  if (!options.is_single_node) nodes.push_back(kController);
   const std::string cluster_id = Uuid::random(cluster->scheduler_.random()).to_string();
   for (const NodeId node : nodes) {
     Config config = TRY(node_config(options, node, cluster_id, cluster->journal_));
+    const auto program = node == kController ? Machine::Program::controller : Machine::Program::broker;
     cluster->machines_[node] =
-        std::make_unique<Machine>(cluster->scheduler_, cluster->network_, cluster->journal_, std::move(config));
+        std::make_unique<Machine>(cluster->scheduler_, cluster->network_, cluster->journal_, std::move(config), program);
   }
   return cluster;
 }
@@ -70,7 +73,7 @@ Machine& SimulatedCluster::machine(NodeId node) {
 }
 
 Result<void> SimulatedCluster::start_all() {
-  if (machine(kController).state() == MachineState::stopped) machine(kController).start();
+  if (!is_single_node() && machine(kController).state() == MachineState::stopped) machine(kController).start();
   for (const NodeId broker : brokers_) {
     if (machine(broker).state() == MachineState::stopped) machine(broker).start();
   }
@@ -108,7 +111,11 @@ void SimulatedCluster::isolate(NodeId node, LinkState state) {
 }
 
 std::shared_ptr<const metadata::Image> SimulatedCluster::image() {
-  if (const ControllerNode* controller = machine(kController).controller()) last_image_ = controller->image();
+  if (is_single_node()) {
+    if (const Broker* broker = machine(brokers_.front()).broker()) last_image_ = broker->image();
+  } else if (const ControllerNode* controller = machine(kController).controller()) {
+    last_image_ = controller->image();
+  }
   return last_image_;
 }
 

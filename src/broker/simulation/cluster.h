@@ -43,6 +43,8 @@ struct ClusterOptions {
   Settings settings;
   // Further settings by node id.
   std::map<std::int32_t, Settings> node_settings;
+  // Broker 1 is its own controller, and there is no other machine. `brokers` must be 1.
+  bool is_single_node = false;
 };
 
 class SimulatedCluster {
@@ -56,6 +58,7 @@ class SimulatedCluster {
   Journal& journal() { return journal_; }
   Machine& machine(NodeId node);
   const std::vector<NodeId>& brokers() const { return brokers_; }
+  bool is_single_node() const { return !machines_.contains(kController); }
   // The loop of all clients. It is also the place for timers that inject faults.
   protocol::ClientLoop& client_loop() { return *client_loop_; }
 

@@ -38,11 +38,15 @@ struct Machine::Running {
 };
 
 Machine::Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, Config config)
+    : Machine(scheduler, network, journal, config, config.is_cluster_member ? Program::broker : Program::controller) {}
+
+Machine::Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, Config config, Program program)
     : scheduler_(scheduler),
       network_(network),
       journal_(journal),
       config_(std::move(config)),
-      name_(config_.is_cluster_member ? fmt::format("broker{}", config_.node_id) : "controller"),
+      runs_broker_(program == Program::broker),
+      name_(runs_broker_ ? fmt::format("broker{}", config_.node_id) : "controller"),
       logger_(journal, name_),
       random_(scheduler.random().next()),
       kernel_(scheduler, name_),
@@ -57,7 +61,7 @@ Machine::~Machine() {
 }
 
 protocol::NodeAddress Machine::address() const {
-  const ListenerAddress& listener = config_.is_cluster_member ? config_.listeners.front() : config_.controller_listener;
+  const ListenerAddress& listener = runs_broker_ ? config_.listeners.front() : config_.controller_listener;
   return {listener.host, listener.port};
 }
 
@@ -70,7 +74,7 @@ void Machine::start() {
   network_.links().set_powered(id(), true);
   running_ = std::make_unique<Running>(*this);
   const storage::LogEnvironment environment{&running_->files, &scheduler_, &random_, &logger_};
-  const Result<void> started = config_.is_cluster_member ? start_broker(environment) : start_controller(environment);
+  const Result<void> started = runs_broker_ ? start_broker(environment) : start_controller(environment);
   if (started) return;
   fail(started.error());
   crash();
@@ -109,7 +113,7 @@ Result<void> Machine::start_controller(storage::LogEnvironment environment) {
 
 void Machine::listen(Service service) {
   protocol::Peer local;
-  local.listener_name = config_.is_cluster_member ? config_.listeners.front().name : config_.controller_listener.name;
+  local.listener_name = runs_broker_ ? config_.listeners.front().name : config_.controller_listener.name;
   local.local_host = address().host;
   local.local_port = address().port;
   running_->listener.emplace(running_->event_loop, logger_, std::move(local), std::move(service));

@@ -1,4 +1,4 @@
-// A simulated machine with a disk. It runs one broker, or the controller.
+// A simulated machine with a disk. It runs one broker, the controller, or a single node.
 //
 // No method waits or steps the scheduler, so timers and interceptors may call them.
 #pragma once
@@ -40,6 +40,8 @@ class Machine {
  public:
   // The machine runs a broker if `config` is that of a cluster member, and otherwise the controller.
   Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, Config config);
+  enum class Program : std::uint8_t { broker, controller };  // A broker that is no cluster member is a single node.
+  Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, Config config, Program program);
   ~Machine();
   Machine(const Machine&) = delete;
   Machine& operator=(const Machine&) = delete;
@@ -102,6 +104,7 @@ class Machine {
   SimulatedNetwork& network_;
   Journal& journal_;
   Config config_;
+  const bool runs_broker_;
   std::string name_;
   Broker::StartOptions start_options_;
   JournalLogger logger_;

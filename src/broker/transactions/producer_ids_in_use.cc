@@ -1,7 +1,6 @@
 #include "broker/transactions/producer_ids_in_use.h"
 
 #include <algorithm>
-#include <future>
 #include <memory>
 #include <vector>
 
@@ -41,15 +40,11 @@ std::int64_t next_producer_id_of_loading_logs(Broker& broker) {
   return next;
 }
 
-// The returned future is ready when the controller has finished, whatever the outcome. If the record cannot be
-// written, the allocator still skips the ids, and the next start tries again.
-std::future<void> raise_next_producer_id(Broker& broker, std::int64_t first_unused) {
-  const auto finished = std::make_shared<std::promise<void>>();
-  std::future<void> future = finished->get_future();
+// If the record cannot be written, the allocator still skips the ids, and the next start tries again.
+void raise_next_producer_id(Broker& broker, std::int64_t first_unused) {
   broker.producer_ids().skip_to(first_unused);
-  broker.controller().submit([&broker, first_unused, finished](const metadata::Image& image) {
+  broker.controller().submit([&broker, first_unused](const metadata::Image& image) {
     metadata::Controller::Decision decision;
-    decision.done = [finished](const Result<std::shared_ptr<const metadata::Image>>&) { finished->set_value(); };
     if (first_unused <= image.next_producer_id) return decision;
     const std::int64_t next = metadata::producer_id_block_start(first_unused);
     broker.logger().info(
@@ -59,7 +54,6 @@ std::future<void> raise_next_producer_id(Broker& broker, std::int64_t first_unus
         metadata::next_producer_id_record(next, broker.config().node_id, image.metadata_version()));
     return decision;
   });
-  return future;
 }
 
 }  // namespace
@@ -70,7 +64,9 @@ void skip_producer_ids_in_use(Broker& broker) {
   for (const auto& log : broker.logs().all()) {
     first_unused = std::max(first_unused, survey_producers_of_log(broker, *log));
   }
-  if (first_unused > broker.image()->next_producer_id) raise_next_producer_id(broker, first_unused).wait();
+  if (first_unused <= broker.image()->next_producer_id) return;
+  raise_next_producer_id(broker, first_unused);
+  broker.controller().wait_until_idle();
 }
 
 void skip_producer_ids_of(Broker& broker, const TopicPartition& partition) {

@@ -206,7 +206,7 @@ class Verify {
     if (!name || (!task.only_file.empty() && task.only_file != storage::kReplicaHealthFile)) return;
     if (task.has_other_replicas && !has_record_findings && !task.context.is_in_use && task.health.is_intact()) {
       const storage::ReplicaHealth faults = find_replica_faults(session_.files, task.directory, name->partition, check,
-                                                                *task.checkpoints, task.health.sparse_below);
+                                                                *task.checkpoints, task.health);
       if (!faults.is_intact()) {
         found_in_replica(
             io::Path(io::parent_of(task.directory)),

@@ -48,7 +48,7 @@ Result<void> MemberLogs::require_intact(const PartitionOnDisk& partition) {
       context.gapless_from = std::max(checkpoints.cleaned_to(partition.partition), health.sparse_below);
     }
     const storage::PartitionCheck check = TRY(storage::check_partition(fs, partition.directory, context));
-    health = find_replica_faults(fs, partition.directory, partition.partition, check, checkpoints, health.sparse_below);
+    health = find_replica_faults(fs, partition.directory, partition.partition, check, checkpoints, health);
     if (health.is_intact()) return {};
     if (!is_replicated) {
       return Error{Errc::corrupt, fmt::format("skipped: {}. Run `cordwood repair` first", health.cause)};

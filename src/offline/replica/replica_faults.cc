@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "storage/checkpoint_file.h"
+#include "storage/health/clean_segments.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -128,12 +129,14 @@ bool concerns_records(const storage::CheckFinding& finding) {
 
 storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& directory,
                                            const TopicPartition& partition, const storage::PartitionCheck& check,
-                                           const Checkpoints& checkpoints, Offset sparse_below) {
+                                           const Checkpoints& checkpoints, const storage::ReplicaHealth& known) {
   // The check reports an unreadable file.
   const auto epochs = storage::read_epoch_checkpoint(fs, io::join(directory, storage::kLeaderEpochCheckpoint));
   std::optional<Offset> first_epoch_start;
   if (epochs && !epochs->empty()) first_epoch_start = epochs->front().start_offset;
-  return FaultSearch(partition, check, checkpoints, sparse_below).run(first_epoch_start);
+  storage::ReplicaHealth faults = FaultSearch(partition, check, checkpoints, known.sparse_below).run(first_epoch_start);
+  faults.add(storage::find_lost_clean_segments(fs, directory, known.clean_segments, checkpoints.cleaned_to(partition)));
+  return faults;
 }
 
 std::string describe_health(const storage::ReplicaHealth& health) {

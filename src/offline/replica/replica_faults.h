@@ -18,10 +18,10 @@ namespace cordwood::offline {
 bool concerns_records(const storage::CheckFinding& finding);
 
 // Returns one suspect offset for each corrupt segment and each gap, and whether the log is short. The result is intact
-// for a torn tail that a crash has left beyond every checkpoint. Gaps below `sparse_below` are no fault.
+// for a torn tail that a crash has left beyond every checkpoint. `known` is the content of the health file.
 storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& directory,
                                            const TopicPartition& partition, const storage::PartitionCheck& check,
-                                           const Checkpoints& checkpoints, Offset sparse_below);
+                                           const Checkpoints& checkpoints, const storage::ReplicaHealth& known);
 
 // Returns what is wrong with a replica that is not intact, such as "the segment with offset 7 may be corrupt or
 // missing".

@@ -10,6 +10,8 @@
 #include "storage/cleaner/offset_map_builder.h"
 #include "storage/cleaner/segment_groups.h"
 #include "storage/cleaner/segment_rewriter.h"
+#include "storage/health/log_integrity.h"
+#include "storage/repair/checked_compaction.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -34,6 +36,7 @@ class CleaningPass {
     PassResult result;
     result.statistics = {};
     statistics_ = &result.statistics;
+    TRY(prepare_compaction(*env_.fs, log_, verdict_.first_uncleanable, settings_.between));
     TRY(log_.trust_txn_indexes(view_, verdict_.first_uncleanable));
     TRY(build_map());
     result.end = next(map_.latest());
@@ -50,6 +53,7 @@ class CleaningPass {
     }
     TRY(remove_leftovers());
     TRY(rewrite_up_to(result.end));
+    if (log_.integrity().is_watched()) list_clean_segments(*env_.fs, log_, result.end);
     return result;
   }
 

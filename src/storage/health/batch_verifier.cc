@@ -12,7 +12,7 @@ namespace cordwood::storage {
 namespace {
 
 // Errors: io, corrupt, unsupported.
-Result<BatchInfo> read_checked_batch(ForwardReader& reader, FilePosition position) {
+Result<BytesView> read_checked_batch(ForwardReader& reader, FilePosition position) {
   const Error incomplete{Errc::corrupt, "the batch is incomplete"};
   const std::optional<BytesView> prefix_bytes = TRY(reader.bytes_at(position, record::kMagicPrefix));
   if (!prefix_bytes) return incomplete;
@@ -20,31 +20,25 @@ Result<BatchInfo> read_checked_batch(ForwardReader& reader, FilePosition positio
   const std::optional<BytesView> bytes = TRY(reader.bytes_at(position, static_cast<std::size_t>(size.value)));
   if (!bytes) return incomplete;
   TRY(record::check_entry(*bytes));
-  return describe_batch(*bytes, position);
+  return *bytes;
 }
 
 }  // namespace
 
-SequenceRules sequence_rules(const SegmentList& segments, const LogConfig& config, Offset recorded,
-                             std::optional<LeaderEpoch> latest_epoch) {
-  // The cleaner never touches the active segment.
-  const Offset cleanable_end = config.cleanup_compact && !segments.empty() ? segments.back()->base_offset() : Offset{0};
-  return {std::max(recorded, cleanable_end), latest_epoch ? latest_epoch->value : INT32_MAX};
-}
-
 Result<std::optional<BatchFault>> BatchVerifier::verify(const ByteSource& file, FilePosition& position,
                                                         FilePosition stop, FilePosition end,
-                                                        const std::function<void(const BatchInfo&)>& visit) {
+                                                        const Visitor& visit) {
   ForwardReader reader(file, end);
   while (position < std::min(stop, end)) {
-    const Result<BatchInfo> batch = read_checked_batch(reader, position);
+    const Result<BytesView> bytes = read_checked_batch(reader, position);
+    const Result<BatchInfo> batch = bytes ? describe_batch(*bytes, position) : bytes.error();
     if (!batch && batch.error().code != Errc::corrupt && batch.error().code != Errc::unsupported) return batch.error();
     if (!batch) {
       return std::optional(BatchFault{suspect_, fmt::format("the batch at offset {}, byte {}, is corrupt: {}",
                                                             next_offset_, position, batch.error().what)});
     }
     if (std::optional<BatchFault> fault = check_header(*batch)) return fault;
-    if (visit) visit(*batch);
+    if (visit) visit(*batch, *bytes);
     position = batch->end();
   }
   return std::optional<BatchFault>();
@@ -56,10 +50,10 @@ std::optional<BatchFault> BatchVerifier::check_header(const BatchInfo& batch) {
     return BatchFault{suspect_, fmt::format("the batch at byte {} has offset {} in place of {}", batch.position,
                                             batch.base_offset, next_offset_)};
   }
-  // The header of a legacy batch has neither its first offset nor an epoch.
+  // The header of a legacy batch does not have its first offset.
   if (batch.magic == 2) {
     if (std::optional<BatchFault> gap = check_gap(batch.base_offset)) return BatchFault{suspect_, gap->cause};
-    if (batch.leader_epoch < epoch_ || batch.leader_epoch > rules_.max_epoch) {
+    if (!rules_.allows_epoch(batch, epoch_)) {
       return BatchFault{suspect_, fmt::format("the batch at offset {} has the impossible leader epoch {}",
                                               batch.base_offset, batch.leader_epoch)};
     }

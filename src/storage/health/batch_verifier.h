@@ -5,6 +5,7 @@
 // class rejects. Thread safety: one thread.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -13,9 +14,8 @@
 #include "base/file_range.h"
 #include "base/result.h"
 #include "base/types.h"
-#include "storage/log_config.h"
+#include "storage/health/replica_health.h"
 #include "storage/segment/batch_scan.h"
-#include "storage/segment/segment.h"
 
 namespace cordwood::storage {
 
@@ -23,11 +23,17 @@ namespace cordwood::storage {
 struct SequenceRules {
   Offset sparse_below{0};  // a gap is a fault if it ends above this offset
   std::int32_t max_epoch = INT32_MAX;
-};
+  Offset unordered_below{0};  // any leader epoch is possible below this offset
 
-// The rules for an open log. `recorded` is ReplicaHealth::sparse_below.
-SequenceRules sequence_rules(const SegmentList& segments, const LogConfig& config, Offset recorded,
-                             std::optional<LeaderEpoch> latest_epoch);
+  static SequenceRules of(const ReplicaHealth& health, std::int32_t max_epoch) {
+    return {std::max(health.sparse_below, health.compacted_below), max_epoch, health.unordered_below};
+  }
+  // The header of a legacy batch has no epoch.
+  bool allows_epoch(const BatchInfo& batch, std::int32_t previous) const {
+    return batch.magic < 2 || batch.base_offset < unordered_below ||
+           (batch.leader_epoch >= previous && batch.leader_epoch <= max_epoch);
+  }
+};
 
 struct BatchFault {
   Offset suspect;  // an offset of the segment that needs a survey
@@ -40,10 +46,11 @@ class BatchVerifier {
   BatchVerifier(SequenceRules rules, Offset from, Offset end_offset)
       : rules_(rules), next_offset_(from), suspect_(from), end_offset_(end_offset) {}
 
+  using Visitor = std::function<void(const BatchInfo&, BytesView)>;
   // Verifies the batches from `position` on, until one ends at or after `stop`. None may reach beyond `end`. Advances
   // `position`, and passes each sound batch to `visit`, which may be empty. Errors: io.
   Result<std::optional<BatchFault>> verify(const ByteSource& file, FilePosition& position, FilePosition stop,
-                                           FilePosition end, const std::function<void(const BatchInfo&)>& visit = {});
+                                           FilePosition end, const Visitor& visit = {});
   // Checks the header of the next batch, whose checksum is verified elsewhere.
   std::optional<BatchFault> check_header(const BatchInfo& batch);
   // Checks that nothing is missing before `end_offset`. Call it after the last batch of a segment.

@@ -6,9 +6,15 @@
 #include <map>
 #include <set>
 
+#include "storage/health/clean_segments.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
+
+Result<void> LoadGuard::check_clean_segments() {
+  const ReplicaHealth lost = find_lost_clean_segments(fs_, directory_, health_.clean_segments, facts_.cleaned_below);
+  return lost.is_intact() ? Result<void>() : save(lost);
+}
 
 Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entries, Offset log_start_checkpoint,
                                     std::optional<Offset> first_epoch_start) {
@@ -33,10 +39,11 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
   if (start < *segments.begin() && health_.sparse_below < *segments.begin() && !was_being_deleted) {
     return suspect(start, fmt::format("the segment that held offset {} is missing", start));
   }
-  // A compacted segment is the last one if those after it are lost. Its gaps are no fault.
-  const Offset closed_below = std::max(facts_.cleaned_below, indexes.empty() ? Offset{0} : indexes.rbegin()->first);
-  if (is_compacted_ && closed_below > std::max(*segments.rbegin(), health_.sparse_below)) {
-    TRY(save({.sparse_below = closed_below}));
+  // The cleaner rewrites whole segments, but its checkpoint may lie inside one.
+  if (const auto uncleaned = segments.lower_bound(facts_.cleaned_below);
+      facts_.cleaned_below > *segments.begin() && uncleaned != segments.end() &&
+      health_.compacted_below == facts_.cleaned_below && health_.clean_segments.sizes.empty()) {
+    health_.compacted_below = *uncleaned;
   }
   for (const auto& [base, file] : indexes) {
     if (segments.contains(base) || changing.contains(base)) continue;
@@ -50,11 +57,14 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
 }
 
 SequenceRules LoadGuard::rules(bool is_last_segment) const {
-  return {is_compacted_ && !is_last_segment ? Offset{INT64_MAX} : health_.sparse_below, facts_.leader_epoch.value};
+  SequenceRules rules = SequenceRules::of(health_, facts_.leader_epoch.value);
+  // Kafka may have copied a compacted range to this replica. A read finds any gap that is not explained.
+  if (is_compacted_ && !is_last_segment) rules.sparse_below = Offset{INT64_MAX};
+  return rules;
 }
 
 Result<void> LoadGuard::check_gap(Offset from, Offset to) {
-  if (to <= std::max({from, health_.sparse_below, facts_.cleaned_below})) return {};
+  if (to <= std::max({from, health_.sparse_below, health_.compacted_below})) return {};
   return suspect(from, fmt::format("offsets {} to {} are missing", from, to.value - 1));
 }
 

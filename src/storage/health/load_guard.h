@@ -35,7 +35,9 @@ class LoadGuard {
         directory_(std::move(directory)),
         facts_(facts),
         is_compacted_(is_compacted),
-        health_(std::move(health)) {}
+        health_(std::move(health)) {
+    health_.compacted_below = std::max(health_.compacted_below, facts.cleaned_below);
+  }
 
   const ReplicaHealth& health() const { return health_; }
   bool follows_repair() const { return facts_.follows_repair; }
@@ -51,6 +53,8 @@ class LoadGuard {
   }
   std::optional<LeaderEpoch> complete_epoch() const { return complete_epoch_; }
 
+  // Notes the lost ones as suspect, but does not stop the load.
+  Result<void> check_clean_segments();
   // Looks for the remains of segments whose .log is missing. `entries` is the listing from before any clean-up.
   // `first_epoch_start` is from the leader epoch file.
   Result<void> check_files(const std::vector<io::DirectoryEntry>& entries, Offset log_start_checkpoint,

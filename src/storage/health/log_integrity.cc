@@ -27,12 +27,12 @@ ReplicaHealth LogIntegrity::health() const {
   return health_ ? *health_ : ReplicaHealth();
 }
 
-void LogIntegrity::update(const std::function<void(ReplicaHealth&)>& change) {
+void LogIntegrity::update(const Change& change) {
   const MutexLock lock(mu_);
   ReplicaHealth health = health_ ? *health_ : ReplicaHealth();
   change(health);
   needs_repair_ = health.needs_repair();
-  sparse_below_ = health.sparse_below;
+  is_short_ = health.is_short;
   health_ = health == ReplicaHealth() ? nullptr : std::make_unique<ReplicaHealth>(std::move(health));
 }
 
@@ -50,18 +50,21 @@ void LogIntegrity::report_corruption(Offset suspect, std::string cause) {
   report({.suspect_offsets = {suspect}, .cause = std::move(cause)});
 }
 
-Result<void> LogIntegrity::allow_gaps_below(io::FileSystem& fs, const io::Path& directory, Offset offset) {
-  if (offset <= sparse_below()) return {};
+Result<void> LogIntegrity::save(io::FileSystem& fs, const io::Path& directory, const Change& change) {
   const MutexLock lock(file_mu_);
-  TRY(add_replica_faults(fs, directory, {.sparse_below = offset}));
-  update([&](ReplicaHealth& health) { health.sparse_below = std::max(health.sparse_below, offset); });
+  const ReplicaHealth before = health();
+  ReplicaHealth after = before;
+  change(after);
+  if (after == before) return {};
+  TRY(write_replica_health(fs, directory, after));
+  update(change);
   return {};
 }
 
-Result<void> LogIntegrity::clear_short(io::FileSystem& fs, const io::Path& directory) {
-  const MutexLock lock(file_mu_);
-  update([](ReplicaHealth& health) { health.clear_short(); });
-  return write_replica_health(fs, directory, health());
+SequenceRules LogIntegrity::rules(std::optional<LeaderEpoch> latest_epoch) const {
+  const std::int32_t max_epoch = latest_epoch ? latest_epoch->value : INT32_MAX;
+  const MutexLock lock(mu_);
+  return health_ ? SequenceRules::of(*health_, max_epoch) : SequenceRules{.max_epoch = max_epoch};
 }
 
 }  // namespace cordwood::storage

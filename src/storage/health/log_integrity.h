@@ -3,17 +3,19 @@
 // The log of a partition with other replicas is *watched*. It verifies old batches before it serves them, and stops
 // serving reads once it has found a fault. Its watcher then closes it for repair. Any other log serves what it has.
 //
-// Thread safety: safe for all threads. Only allow_gaps_below() and clear_short() wait for the disk.
+// Thread safety: safe for all threads. Only save() waits for the disk.
 #pragma once
 
 #include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/mutex.h"
 #include "base/types.h"
+#include "storage/health/batch_verifier.h"
 #include "storage/health/replica_health.h"
 
 namespace cordwood::storage {
@@ -39,10 +41,18 @@ class LogIntegrity {
   void report(const ReplicaHealth& faults);
   void report_corruption(Offset suspect, std::string cause);
 
-  Offset sparse_below() const { return sparse_below_.load(std::memory_order_relaxed); }
-  // These two durably update the health file in `directory`. Errors: io, no_space.
-  Result<void> allow_gaps_below(io::FileSystem& fs, const io::Path& directory, Offset offset);
-  Result<void> clear_short(io::FileSystem& fs, const io::Path& directory);
+  using Change = std::function<void(ReplicaHealth&)>;
+  // Changes the health in memory only.
+  void update(const Change& change);
+  // Changes it once the health file in `directory` has durably changed. Errors: io, no_space, not_found.
+  Result<void> save(io::FileSystem& fs, const io::Path& directory, const Change& change);
+
+  SequenceRules rules(std::optional<LeaderEpoch> latest_epoch) const;
+
+  // A short follower has all that its leader had committed at some moment since the log was opened.
+  bool is_short() const { return is_short_.load(std::memory_order_relaxed); }
+  bool has_caught_up() const { return has_caught_up_.load(std::memory_order_acquire); }
+  void note_caught_up() { has_caught_up_.store(true, std::memory_order_release); }
 
   // The batches from this offset on were written a moment ago, and are served without a check.
   Offset fresh_from() const { return fresh_from_.load(std::memory_order_relaxed); }
@@ -57,15 +67,14 @@ class LogIntegrity {
   void set_scrubbed_at(TimestampMs time) { scrubbed_at_.store(time, std::memory_order_relaxed); }
 
  private:
-  void update(const std::function<void(ReplicaHealth&)>& change);
-
   Mutex file_mu_;  // held while the health file is written, and taken before mu_
   mutable Mutex mu_;
   Watcher watcher_ GUARDED_BY(mu_);
   std::unique_ptr<ReplicaHealth> health_ GUARDED_BY(mu_);  // null for most logs
   std::atomic<bool> is_watched_ = false;
   std::atomic<bool> needs_repair_ = false;
-  std::atomic<Offset> sparse_below_{Offset{0}};
+  std::atomic<bool> is_short_ = false;
+  std::atomic<bool> has_caught_up_ = false;
   std::atomic<Offset> fresh_from_{Offset{INT64_MAX}};
   std::atomic<TimestampMs> complete_at_{TimestampMs{0}};
   std::atomic<TimestampMs> scrubbed_at_{kNoTimestamp};

@@ -5,8 +5,11 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cstddef>
 #include <map>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "storage/java_properties.h"
 
@@ -20,50 +23,95 @@ std::optional<Offset> parse_health_offset(std::string_view text) {
   return offset;
 }
 
+std::optional<std::vector<Offset>> parse_health_list(std::string_view text) {
+  std::vector<Offset> numbers;
+  while (!text.empty()) {
+    const std::size_t end = std::min(text.find_first_of(",:"), text.size());
+    const std::optional<Offset> number = parse_health_offset(text.substr(0, end));
+    if (!number) return std::nullopt;
+    numbers.push_back(*number);
+    text.remove_prefix(std::min(end + 1, text.size()));
+  }
+  return numbers;
+}
+
 std::optional<ReplicaHealth> parse_replica_health(std::string_view text) {
   Result<std::map<std::string, std::string>> parsed = parse_java_properties(text);
   if (!parsed) return std::nullopt;
   std::map<std::string, std::string>& values = *parsed;
-  const auto is_flag = [&](const char* key) { return values[key] == "true" || values[key] == "false"; };
-  const std::optional<Offset> committed_end = parse_health_offset(values["committed.end"]);
-  const std::optional<Offset> sparse_below = parse_health_offset(values["sparse.below"]);
-  if (values["version"] != "1" || !is_flag("stale") || !is_flag("short") || !committed_end || !sparse_below) {
-    return std::nullopt;
+  bool is_valid = values["version"] == "1";
+  const auto flag = [&](const char* key) {
+    is_valid = is_valid && (values[key] == "true" || values[key] == "false");
+    return values[key] == "true";
+  };
+  const auto offset = [&](const char* key) {
+    const std::optional<Offset> number = parse_health_offset(values[key]);
+    is_valid = is_valid && number;
+    return number.value_or(Offset{0});
+  };
+  const auto optional_offset = [&](const char* key) { return values.contains(key) ? offset(key) : Offset{0}; };
+  const std::optional<std::vector<Offset>> suspects = parse_health_list(values["suspect.offsets"]);
+  const std::optional<std::vector<Offset>> segments = parse_health_list(values["clean.segments"]);
+  if (!suspects || !segments || segments->size() % 2 != 0) return std::nullopt;
+  ReplicaHealth health{.suspect_offsets = {suspects->begin(), suspects->end()},
+                       .is_stale = flag("stale"),
+                       .is_short = flag("short"),
+                       .committed_end = offset("committed.end"),
+                       .sparse_below = offset("sparse.below"),
+                       .cause = values["cause"],
+                       .is_unproven = values.contains("unproven") && flag("unproven"),
+                       .compacted_below = optional_offset("compacted.below"),
+                       .unordered_below = optional_offset("unordered.below"),
+                       .clean_segments = {.cleaner_checkpoint = optional_offset("cleaner.checkpoint")}};
+  for (std::size_t i = 0; i < segments->size(); i += 2) {
+    health.clean_segments.sizes[(*segments)[i]] = ByteCount{(*segments)[i + 1].value};
   }
-  ReplicaHealth health{.is_stale = values["stale"] == "true",
-                       .is_short = values["short"] == "true",
-                       .committed_end = *committed_end,
-                       .sparse_below = *sparse_below,
-                       .cause = values["cause"]};
-  for (std::string_view rest = values["suspect.offsets"]; !rest.empty();) {
-    const std::size_t comma = std::min(rest.find(','), rest.size());
-    const std::optional<Offset> offset = parse_health_offset(rest.substr(0, comma));
-    if (!offset) return std::nullopt;
-    health.suspect_offsets.insert(*offset);
-    rest.remove_prefix(std::min(comma + 1, rest.size()));
-  }
-  return health;
+  return is_valid ? std::optional(std::move(health)) : std::nullopt;
+}
+
+std::string format_replica_health(const ReplicaHealth& health) {
+  std::string text =
+      fmt::format("version=1\nsuspect.offsets={}\nstale={}\nshort={}\ncommitted.end={}\nsparse.below={}\ncause={}\n",
+                  fmt::join(health.suspect_offsets, ","), health.is_stale, health.is_short, health.committed_end,
+                  health.sparse_below, escape_java_property_value(health.cause));
+  if (health.is_unproven) text += "unproven=true\n";
+  if (health.unordered_below > Offset{0}) text += fmt::format("unordered.below={}\n", health.unordered_below);
+  if (health.compacted_below > Offset{0}) text += fmt::format("compacted.below={}\n", health.compacted_below);
+  std::vector<std::string> segments;
+  for (const auto& [base, size] : health.clean_segments.sizes) segments.push_back(fmt::format("{}:{}", base, size));
+  if (segments.empty()) return text;
+  return text + fmt::format("cleaner.checkpoint={}\nclean.segments={}\n", health.clean_segments.cleaner_checkpoint,
+                            fmt::join(segments, ","));
 }
 
 }  // namespace
 
 void ReplicaHealth::add(const ReplicaHealth& other) {
-  if (is_intact() || cause.empty()) cause = other.cause;
+  if (is_intact() || cause.empty() || (!has_evidence() && other.has_evidence())) cause = other.cause;
+  if (other.is_short) is_unproven = other.is_unproven && (!is_short || is_unproven);
   suspect_offsets.insert(other.suspect_offsets.begin(), other.suspect_offsets.end());
   is_stale = is_stale || other.is_stale;
   is_short = is_short || other.is_short;
   committed_end = std::max(committed_end, other.committed_end);
   sparse_below = std::max(sparse_below, other.sparse_below);
+  compacted_below = std::max(compacted_below, other.compacted_below);
+  unordered_below = std::max(unordered_below, other.unordered_below);
 }
 
 void ReplicaHealth::clear_short() {
-  is_short = false;
+  is_short = is_unproven = false;
   committed_end = Offset{0};
   if (is_intact()) cause.clear();
 }
 
+void ReplicaHealth::clear_faults() {
+  suspect_offsets.clear();
+  is_stale = false;
+  clear_short();
+}
+
 Result<ReplicaHealth> read_replica_health(io::FileSystem& fs, const io::Path& partition_directory) {
-  const Result<ByteVector> bytes = io::read_file(fs, io::join(partition_directory, kReplicaHealthFile), {MiB});
+  const Result<ByteVector> bytes = io::read_file(fs, io::join(partition_directory, kReplicaHealthFile), {16 * MiB});
   if (!bytes && bytes.error().code == Errc::not_found) return ReplicaHealth();
   if (!bytes && bytes.error().code != Errc::limit) return bytes.error();
   const std::optional<ReplicaHealth> health = bytes ? parse_replica_health(as_text(*bytes)) : std::nullopt;
@@ -73,16 +121,13 @@ Result<ReplicaHealth> read_replica_health(io::FileSystem& fs, const io::Path& pa
 Result<void> write_replica_health(io::FileSystem& fs, const io::Path& partition_directory,
                                   const ReplicaHealth& health) {
   const io::Path path = io::join(partition_directory, kReplicaHealthFile);
-  if (health.is_intact() && health.sparse_below == Offset{0}) {
+  if (health.is_intact() &&
+      std::max({health.sparse_below, health.compacted_below, health.unordered_below}) == Offset{0}) {
     if (!TRY(fs.exists(path))) return {};
     TRY(fs.remove_file(path));
     return fs.sync_directory(partition_directory);
   }
-  const std::string text =
-      fmt::format("version=1\nsuspect.offsets={}\nstale={}\nshort={}\ncommitted.end={}\nsparse.below={}\ncause={}\n",
-                  fmt::join(health.suspect_offsets, ","), health.is_stale, health.is_short, health.committed_end,
-                  health.sparse_below, escape_java_property_value(health.cause));
-  return io::write_file_atomically(fs, path, as_bytes(text));
+  return io::write_file_atomically(fs, path, as_bytes(format_replica_health(health)));
 }
 
 Result<void> add_replica_faults(io::FileSystem& fs, const io::Path& partition_directory, const ReplicaHealth& faults) {

@@ -4,6 +4,7 @@
 // File formats: docs/contributing/formats/damage.md. Design: docs/contributing/internals/repair.md.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,14 @@ inline constexpr const char* kReplicaHealthFile = "replica-health";
 // In a log directory that came from a backup. A cluster member marks each replica as short, and then deletes the file.
 inline constexpr const char* kRestoredFile = ".cordwood_restored";
 
+// The segments of a compacted log as the cleaner left them. The loss of one would otherwise look like compaction.
+struct CleanSegments {
+  // The list is outdated unless the cleaner's checkpoint is still this. Kafka does not update the list.
+  Offset cleaner_checkpoint{0};
+  std::map<Offset, ByteCount> sizes;  // by base offset
+  bool operator==(const CleanSegments&) const = default;
+};
+
 struct ReplicaHealth {
   // The segments that hold these offsets may be corrupt, short or missing. The log stays closed until they are checked.
   std::set<Offset> suspect_offsets;
@@ -32,12 +41,21 @@ struct ReplicaHealth {
   Offset sparse_below{0};
   // The first fault that was found, for messages.
   std::string cause;
+  // It counts as short only because its broker crashed. Nothing shows that it has lost a record.
+  bool is_unproven = false;
+  // The cleaner may have left gaps below this offset.
+  Offset compacted_below{0};
+  // Leader epochs below this offset need not ascend. A controller from a backup leaves such a log.
+  Offset unordered_below{0};
+  CleanSegments clean_segments;
 
   bool needs_repair() const { return !suspect_offsets.empty() || is_stale; }
   bool is_intact() const { return !needs_repair() && !is_short; }
-  // Adds the faults of `other`.
+  bool has_evidence() const { return needs_repair() || (is_short && !is_unproven); }
+  // Adds the faults of `other`, but not its clean segments.
   void add(const ReplicaHealth& other);
   void clear_short();
+  void clear_faults();
   bool operator==(const ReplicaHealth&) const = default;
 };
 

@@ -64,9 +64,7 @@ class SurveyBuilder {
            (batch.last_offset - hole_.segment).value <= INT32_MAX;
   }
 
-  bool has_possible_epoch(const BatchInfo& batch) const {
-    return batch.magic < 2 || (batch.leader_epoch >= epoch_ && batch.leader_epoch <= rules_.max_epoch);
-  }
+  bool has_possible_epoch(const BatchInfo& batch) const { return rules_.allows_epoch(batch, epoch_); }
 
   // No neighbour can confirm a batch between two corrupt ranges, or between one and the end of the log, but it may be
   // the last copy. A fault that reaches into its offset changes the highest bytes first, which is easy to see.
@@ -86,8 +84,8 @@ class SurveyBuilder {
     if (is_possible && following != nullptr) {
       // Either of two batches that are out of order may be the wrong one.
       const bool offsets_clash = !continues && is_in_range(*following) && following->base_offset <= batch.last_offset;
-      const bool epochs_clash = batch.magic == 2 && following->magic == 2 && has_possible_epoch(*following) &&
-                                following->leader_epoch < batch.leader_epoch;
+      const bool epochs_clash =
+          batch.magic == 2 && has_possible_epoch(*following) && !rules_.allows_epoch(*following, batch.leader_epoch);
       contradicts_next_ = offsets_clash || epochs_clash;
       if (following->position == batch.end() && following->base_offset > next(batch.last_offset)) ++clean_gaps_;
     }
@@ -95,9 +93,15 @@ class SurveyBuilder {
         (continues || may_follow_gap || successor == next(batch.last_offset) || stands_alone(batch, following))) {
       return trust(batch);
     }
+    const std::optional<Offset> expected = batch.position == hole_.start ? survey_.end_offset : hole_.whole_until;
+    const bool is_in_sequence = expected && is_in_range(batch) && may_follow(*expected, batch.base_offset);
+    hole_.whole_until = is_in_sequence ? std::optional(next(batch.last_offset)) : std::nullopt;
+    if (hole_.first_doubtful.size() < 2) hole_.first_doubtful.push_back(batch);
     hole_.doubtful_bytes += batch.size;
     if (is_possible) hole_.doubtful_end = std::max(hole_.doubtful_end, next(batch.last_offset));
   }
+
+  bool may_follow(Offset end, Offset base) const { return base == end || (base > end && base <= rules_.sparse_below); }
 
   void trust(const BatchInfo& batch) {
     const bool follows_legacy_batch = batch.magic < 2 && batch.position == hole_.start;
@@ -123,8 +127,13 @@ class SurveyBuilder {
     hole.end = end;
     hole.from = survey_.end_offset;
     hole.to = to;
-    hole.epoch_before = epoch_;
-    hole.epoch_after = epoch_after;
+    if (hole.from >= rules_.unordered_below) {
+      hole.epoch_before = epoch_;
+      hole.epoch_after = epoch_after;
+    }
+    if (hole.size() != hole.doubtful_bytes || (to && hole.whole_until && !may_follow(*hole.whole_until, *to))) {
+      hole.whole_until.reset();
+    }
   }
 
   const std::optional<Offset> next_base_;

@@ -35,6 +35,9 @@ struct Hole {
   // The batches among those bytes that have a valid checksum, and the highest end offset that they claim.
   ByteCount doubtful_bytes;
   Offset doubtful_end{0};
+  std::vector<BatchInfo> first_doubtful;  // at most two
+  // Set if those batches fill the hole, and only their leader epochs are in doubt. It is the end of the last one.
+  std::optional<Offset> whole_until;
 
   ByteCount size() const { return end - start; }
 };

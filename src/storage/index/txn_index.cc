@@ -73,7 +73,13 @@ Result<std::vector<AbortedEntry>> TxnIndex::entries(ReadMode mode) const {
 
 Result<std::size_t> TxnIndex::read_entries(std::int64_t first, ReadMode mode, std::span<AbortedEntry> into) const {
   std::array<std::byte, kTxnBlockEntries * kEntrySize> buffer;
-  return read_txn_entries(*file_, first, mode, MutableBytesView(buffer).first(into.size() * kEntrySize), into);
+  const std::size_t count =
+      TRY(read_txn_entries(*file_, first, mode, MutableBytesView(buffer).first(into.size() * kEntrySize), into));
+  // A truncation lowers the count before it shortens the file.
+  if (count < into.size() && first + static_cast<std::int64_t>(count) < count_.load(std::memory_order_acquire)) {
+    return Error{Errc::corrupt, fmt::format("{} has lost its last entries", file_->path())};
+  }
+  return count;
 }
 
 Result<std::int64_t> TxnIndex::search_start(Offset from, std::int64_t count, ReadMode mode) const {

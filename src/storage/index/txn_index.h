@@ -52,7 +52,7 @@ class TxnIndex {
   Result<std::vector<AbortedEntry>> entries(ReadMode mode) const;
   // Calls `visit` in order for each entry whose marker is at or above `from`, until it returns false. The entries must
   // be in the order of their markers, as in a verified index. It allocates nothing, and reads nothing if `from` is
-  // above the last marker. Errors: as for entries().
+  // above the last marker. Errors: as for entries(); corrupt if another process has shortened the file.
   using Visitor = std::function<bool(const AbortedEntry&)>;
   Result<void> visit_from(Offset from, ReadMode mode, const Visitor& visit) const;
   Result<void> truncate_to(Offset target);  // drops from the first entry whose last offset is at or above `target`

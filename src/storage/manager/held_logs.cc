@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "storage/health/clean_segments.h"
 #include "storage/health/log_integrity.h"
 #include "storage/manager/loading/pending_log_files.h"
+#include "storage/repair/checked_compaction.h"
 #include "storage/segment/segment.h"
 
 namespace cordwood::storage {
@@ -48,10 +50,14 @@ Offset HeldLogs::cleaned_below(const PendingLog& pending) const {
 }
 
 void HeldLogs::on_opened(const RegisteredLog& entry) const {
+  PartitionLog& log = *entry.log;
+  const Offset active_base = log.segment_list()->back()->base_offset();
   // The records that will take the place of the lost ones have not been compacted.
-  if (entry.log->integrity().health().is_short) {
-    parts_.cleaner.truncated(entry.log->partition(), entry.directory, entry.log->segment_list()->back()->base_offset());
-  }
+  if (log.integrity().is_short()) parts_.cleaner.truncated(log.partition(), entry.directory, active_base);
+  log.integrity().update([&](ReplicaHealth& health) {
+    health.compacted_below = std::min(health.compacted_below, log.log_end_offset());
+  });
+  list_clean_segments(*env_.fs, log, parts_.cleaner.checkpoint(entry.directory, log.partition()).value_or(Offset{0}));
 }
 
 std::shared_ptr<HeldLog> HeldLogs::make_held(const PendingLog& pending, ReplicaHealth health, bool is_saved,
@@ -103,6 +109,7 @@ std::shared_ptr<HeldLog> HeldLogs::hold(const TopicPartition& partition) {
                                                        log.high_watermark(), log.recovery_point_to_checkpoint()});
     // The recovery point of a log that was not flushed does not show how long it was.
     if (!is_closed) health.add({.is_short = true, .committed_end = log.high_watermark()});
+    health.add(find_lost_clean_segments(*env_.fs, log.directory(), health.clean_segments, cleaned_below(*pending)));
     const std::optional<EpochEntry> latest = log.latest_epoch();
     const bool is_saved = env_.fs->create_directories(pending->path()).has_value() &&
                           write_replica_health(*env_.fs, pending->path(), health).has_value() &&
@@ -158,8 +165,11 @@ Result<void> HeldLogs::open(HeldLog& held, const LogConfig& config, std::optiona
     entry->log->close_abruptly();
     return Error{Errc::closed, fmt::format("{} is offline", held.directory())};
   }
+  const HeldLog::Checkpoints now = held.checkpoints();
+  const bool has_kept_its_place = now.log_start == old->log_start.value_or(Offset{0}) &&
+                                  entry->log->log_end_offset() >= std::max(old->recovery_point, old->high_watermark);
   // The log may be shorter than its old entries say. On a full disk, the next start takes it for short again.
-  parts_.checkpoints.checkpoint(entry->directory, CheckpointFiles::all).has_value();
+  if (!has_kept_its_place) parts_.checkpoints.checkpoint(entry->directory, CheckpointFiles::all).has_value();
   return {};
 }
 

@@ -123,6 +123,7 @@ class Loader {
       if (const std::optional<EpochEntry> last = log.epochs.latest())
         options_.guard->note_latest_epoch(last->epoch, clean());
       const std::optional<EpochEntry> first = log.epochs.earliest();
+      if (first && clean()) TRY(guard_start(*first, inventory));
       TRY(options_.guard->check_files(found, options_.log_start_checkpoint,
                                       first ? std::optional(first->start_offset) : std::nullopt));
     }
@@ -192,6 +193,18 @@ class Loader {
     return options_.guard->note_short(options_.high_watermark_checkpoint, std::move(cause));
   }
 
+  // The checkpoint has no checksum, and a number that is too high would delete records on every replica. A clean
+  // shutdown saves the same start in the epoch file. The replica learns the right one from the others.
+  Result<void> guard_start(EpochEntry first, const Inventory& inventory) {
+    const Offset checkpointed = options_.log_start_checkpoint;
+    if (inventory.logs.empty() || checkpointed <= std::max(first.start_offset, inventory.logs.begin()->first)) return {};
+    options_.log_start_checkpoint = first.start_offset;
+    return options_.guard->note_short(options_.high_watermark_checkpoint,
+                                      fmt::format("{} says that the log starts at offset {}, but {} says {}",
+                                                  kLogStartCheckpoint, checkpointed, kLeaderEpochCheckpoint,
+                                                  first.start_offset));
+  }
+
   Result<void> check_gap(Offset from, Offset to) {
     return options_.guard != nullptr ? options_.guard->check_gap(from, to) : Result<void>();
   }
@@ -200,7 +213,8 @@ class Loader {
   // follow. They are rebuilt after the repair.
   Result<void> guard_epochs(const LoadedLog& log) {
     for (const EpochEntry& entry : log.epochs.entries()) {
-      if (entry.epoch.value <= options_.guard->max_epoch()) continue;
+      const bool is_unordered = entry.start_offset < options_.guard->health().unordered_below;
+      if (entry.epoch.value <= options_.guard->max_epoch() || is_unordered) continue;
       TRY(options_.guard->note_suspect(entry.start_offset));
       TRY(fs_.remove_file(io::join(directory_, kLeaderEpochCheckpoint)));
       return options_.guard->suspect(entry.start_offset, fmt::format("offset {} has the impossible leader epoch {}",
@@ -221,7 +235,7 @@ class Loader {
                              fmt::format("{} {}", segment_file_name(last.base_offset(), kLogSuffix), what));
       };
       if (end->valid_end < FilePosition{last.size().value}) return suspect("does not end with a whole batch");
-      if (end->last && end->last->leader_epoch > guard.max_epoch())
+      if (end->last && !SequenceRules::of(guard.health(), guard.max_epoch()).allows_epoch(*end->last, INT32_MIN))
         return suspect("ends with an impossible leader epoch");
       // A missing checkpoint reads as 0. A lower one is that of a gap which an earlier release has noted.
       if (flushed_end > Offset{0} && log_end > flushed_end) {
@@ -530,7 +544,7 @@ class Loader {
   const LogEnvironment& environment_;
   io::FileSystem& fs_;
   const io::Path& directory_;
-  const OpenOptions& options_;
+  OpenOptions options_;
   RecoveryReport& report_;
   bool directory_is_new_ = false;
   bool epochs_lost_ = false;  // or wrong: to be read from the batches

@@ -67,7 +67,7 @@ Result<std::optional<BatchFault>> verify_read(io::FileSystem& fs, const ReadOpti
   FilePosition position = range.position;
   const FilePosition end = range.position + range.size;
   Offset reached = options.from;
-  const auto visit = [&](const BatchInfo& batch) { reached = next(batch.last_offset); };
+  const auto visit = [&](const BatchInfo& batch, BytesView /*bytes*/) { reached = next(batch.last_offset); };
   if (std::optional<BatchFault> fault = TRY(verifier.verify(*range.source, position, end, end, visit))) return fault;
 
   // Only what follows the last batch can show that its offset is wrong.

@@ -115,6 +115,8 @@ Result<void> HeldLog::prepare() {
 Result<void> HeldLog::update_health(const std::function<void(ReplicaHealth&)>& change) {
   ReplicaHealth updated = health();
   change(updated);
+  // Every change of the segments begins here. The next load lists them again.
+  updated.clean_segments = {};
   if (updated == health() && is_health_saved()) return {};
   TRY(write_replica_health(fs_, directory_, updated));
   const MutexLock lock(mu_);
@@ -154,27 +156,25 @@ Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
   const ReplicaHealth state = health();
   const auto following = segments_->upper_bound(base);
   const std::optional<Offset> next_base = following == segments_->end() ? std::nullopt : std::optional(*following);
-  const Offset cleanable_end =
-      config_.cleanup_compact ? std::max(*segments_->rbegin(), checkpoints().cleaned_below) : Offset{0};
   const OpenSegment segment = TRY(open_segment(base));
-  SegmentSurvey found = TRY(survey_segment(
-      *segment.file, segment.size, base, next_base,
-      {std::max(state.sparse_below, cleanable_end), own_max_epoch_ ? own_max_epoch_->value : max_epoch_}));
+  const SequenceRules rules = SequenceRules::of(state, own_max_epoch_ ? own_max_epoch_->value : max_epoch_);
+  SegmentSurvey found = TRY(survey_segment(*segment.file, segment.size, base, next_base, rules));
   if (next_base) {
     const FilePosition end{segment.size.value};
     const bool ends_with_hole = !found.holes.empty() && found.holes.back().from == found.end_offset;
+    const bool is_unordered = found.end_offset < state.unordered_below;
     // Compaction could have left this gap, but there is evidence of a missing file.
     const auto suspect = state.suspect_offsets.lower_bound(found.end_offset);
-    if (!ends_with_hole && suspect != state.suspect_offsets.end() && *suspect < *next_base && config_.cleanup_compact &&
-        (*next_base > state.sparse_below || !lone_indexes(fs_, directory_, found.end_offset, *next_base).empty())) {
+    if (!ends_with_hole && suspect != state.suspect_offsets.end() && *suspect < *next_base &&
+        (config_.cleanup_compact || *next_base > state.sparse_below)) {
       found.holes.push_back({.segment = base,
                              .start = end,
                              .end = end,
                              .from = found.end_offset,
                              .to = next_base,
-                             .epoch_before = found.runs.empty() ? -1 : found.runs.back().last_epoch});
+                             .epoch_before = found.runs.empty() || is_unordered ? -1 : found.runs.back().last_epoch});
     }
-    if (!found.holes.empty() && found.holes.back().from == found.end_offset) {
+    if (!found.holes.empty() && found.holes.back().from == found.end_offset && !is_unordered) {
       found.holes.back().epoch_after = TRY(first_epoch_from(*next_base));
     }
   }
@@ -195,7 +195,7 @@ Result<std::optional<Hole>> HeldLog::next_hole() {
   const MutexLock lock(files_mu_);
   TRY(prepare());
   if (std::optional<Hole> hole = missing_start()) {
-    hole->epoch_after = TRY(first_epoch_from(*hole->to));
+    if (hole->from >= health().unordered_below) hole->epoch_after = TRY(first_epoch_from(*hole->to));
     return hole;
   }
   Offset last_gap_end{0};
@@ -359,11 +359,15 @@ Result<void> HeldLog::commit(const Change& change) {
   const auto following = segments_->upper_bound(from);
   const bool reaches_next_segment = !replaces_all && following != segments_->end();
   const Offset filled_to = !reaches_next_segment ? from : staged_->hole ? staged_->hole->to.value_or(from) : *following;
+  const bool ends_segment = reaches_next_segment && filled_to == *following;
   TRY(install(std::move(replaced), replaces_all ? std::optional(Offset{0}) : std::nullopt));
   for (const io::Path& index : lone_indexes(fs_, directory_, from, filled_to)) TRY(fs_.remove_file(index));
   // A crash before this leaves gaps that are checked with the other replicas once more.
   return update_health([&](ReplicaHealth& health) {
     health.sparse_below = std::max(health.sparse_below, change.last_gap_end);
+    health.unordered_below = std::max(health.unordered_below, change.unordered_end);
+    // They would be taken for evidence against whatever gap is left there.
+    if (ends_segment) std::erase_if(health.suspect_offsets, [&](Offset one) { return one >= from && one < filled_to; });
     if (!replaces_all) return;
     health.suspect_offsets.clear();
     health.is_stale = false;
@@ -399,11 +403,7 @@ Result<void> HeldLog::cut(const Hole& hole) {
   const MutexLock lock(files_mu_);
   TRY(prepare());
   const Offset committed_end = checkpoints().high_watermark;
-  // The segment becomes the last one, and keeps the gaps that compaction has left in it.
-  const bool may_have_gaps = config_.cleanup_compact && segments_->upper_bound(hole.segment) != segments_->end();
-  const ReplicaHealth faults{
-      .is_short = true, .committed_end = committed_end, .sparse_below = may_have_gaps ? hole.from : Offset{0}};
-  TRY(update_health([&](ReplicaHealth& health) { health.add(faults); }));
+  TRY(update_health([&](ReplicaHealth& health) { health.add({.is_short = true, .committed_end = committed_end}); }));
   forget_cleaning_from_(hole.segment);
   LogSplice splice = TRY(LogSplice::begin(fs_, directory_, hole.segment, config_.segment_bytes));
   const std::set<Offset> replaced(segments_->lower_bound(hole.segment), segments_->end());
@@ -413,6 +413,15 @@ Result<void> HeldLog::cut(const Hole& hole) {
   }
   staged_ = Staged{std::move(splice), std::nullopt, false, hole.from};
   return install(replaced, hole.segment);
+}
+
+Result<void> HeldLog::accept_epochs(const Hole& hole) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  // The later segments may have the same epochs.
+  const Offset end = std::max(hole.whole_until.value_or(Offset{0}), segments_->empty() ? Offset{0} : *segments_->rbegin());
+  surveys_.clear();
+  return update_health([&](ReplicaHealth& health) { health.unordered_below = std::max(health.unordered_below, end); });
 }
 
 void HeldLog::advance_log_start(Offset offset) {

@@ -98,6 +98,7 @@ class HeldLog {
   Result<void> stage(std::span<const BatchToAppend> batches);
   struct Change {
     Offset last_gap_end{0};     // of the staged batches
+    Offset unordered_end{0};    // of the last of them whose leader epoch is lower than that before it
     bool is_identical = false;  // they are the very batches that the log had
     bool is_short = false;      // the replica must not count as complete afterwards
   };
@@ -105,6 +106,8 @@ class HeldLog {
   Result<void> discard();
   // Removes the hole and everything after it, which makes the replica short.
   Result<void> cut(const Hole& hole);
+  // Trusts the batches of a hole that has `whole_until`.
+  Result<void> accept_epochs(const Hole& hole);
 
   void advance_log_start(Offset offset);
   // Declares the replica complete as it is.

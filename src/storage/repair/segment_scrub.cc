@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "record/batch.h"
 #include "storage/health/log_integrity.h"
 #include "storage/segment/open_files.h"
 #include "storage/segment/segment_file_name.h"
@@ -45,11 +46,12 @@ std::unique_ptr<SegmentScrub> SegmentScrub::begin(io::FileSystem& fs, const Part
     const std::shared_ptr<Segment>& segment = (*segments)[i];
     const Offset end_offset = (*segments)[i + 1]->base_offset();
     if (segment->base_offset() < from || end_offset <= log.log_start_offset()) continue;
-    SequenceRules rules = sequence_rules(*segments, log.config(), log.integrity().sparse_below(),
-                                         latest ? std::optional(latest->epoch) : std::nullopt);
+    SequenceRules rules = log.integrity().rules(latest ? std::optional(latest->epoch) : std::nullopt);
     // Only other replicas can tell a lost range from one that `repair` or an earlier compaction has left.
     if (!log.integrity().is_watched()) rules = {.sparse_below = Offset{INT64_MAX}};
-    return std::make_unique<SegmentScrub>(fs, segment, end_offset, rules);
+    auto scrub = std::make_unique<SegmentScrub>(fs, segment, end_offset, rules);
+    scrub->begin_txn_audit(*segment, segments->front()->base_offset(), log.log_start_offset());
+    return scrub;
   }
   return nullptr;
 }
@@ -70,6 +72,23 @@ SegmentScrub::SegmentScrub(io::FileSystem& fs, const std::shared_ptr<Segment>& s
   }
 }
 
+void SegmentScrub::begin_txn_audit(const Segment& segment, Offset first_base, Offset log_start) {
+  const io::Path path = segment.path_of(kTxnIndexSuffix);
+  Result<TxnIndexContent> content = read_txn_index(fs_, path);
+  const auto snapshot = read_sound_snapshot(fs_, io::Path(io::parent_of(path)), base_offset_);
+  if (!content || !snapshot) return;
+  txn_index_.emplace(first_base, log_start, base_offset_).begin_segment(base_offset_, end_offset_, std::move(*content));
+  if (*snapshot) txn_index_->see_snapshot(base_offset_, **snapshot);
+}
+
+// This audit has seen one segment only, so the log's own has the last word.
+void SegmentScrub::end_txn_audit(const PartitionLog& log, const std::shared_ptr<Segment>& segment) {
+  if (txn_index_ && !txn_index_->end_segment().fault) return;
+  segment->distrust_txn_index();
+  // If this fails, the next read_committed fetch repeats it.
+  log.trust_txn_indexes({std::make_shared<SegmentList>(SegmentList{segment})}, end_offset_).has_value();
+}
+
 bool SegmentScrub::is_unchanged(const PartitionLog& log) const {
   const std::shared_ptr<const SegmentList> segments = log.segment_list();
   const std::size_t index = floor_segment(*segments, base_offset_);
@@ -80,7 +99,8 @@ bool SegmentScrub::is_unchanged(const PartitionLog& log) const {
 // The file is opened for each piece, so that the scrubber holds no descriptor and notices a file that was removed.
 Result<std::optional<BatchFault>> SegmentScrub::verify(const Segment& segment, ByteCount budget) {
   const std::shared_ptr<io::File> file = TRY(fs_.open(segment.path_of(kLogSuffix), io::OpenMode::read));
-  const auto visit = [this](const BatchInfo& batch) {
+  const auto visit = [this](const BatchInfo& batch, BytesView bytes) {
+    if (txn_index_ && batch.magic == 2) txn_index_->see(record::BatchView(bytes).header(), bytes);
     if (offset_index_) offset_index_->see(batch);
     if (time_index_) time_index_->see(batch);
   };
@@ -113,9 +133,11 @@ SegmentScrub::Progress SegmentScrub::check(PartitionLog& log, ByteCount budget) 
   if (!progress.is_done || !is_unchanged(log)) return progress;
   if (checked) {
     progress.fault = *checked;
-    if (progress.fault || indexes_fit()) return progress;
-    if (log.integrity().is_watched()) progress.fault = find_lost_end();
-    if (!progress.fault) log.suspect_indexes(*segment);
+    if (!progress.fault && !indexes_fit()) {
+      if (log.integrity().is_watched()) progress.fault = find_lost_end();
+      if (!progress.fault) log.suspect_indexes(*segment);
+    }
+    if (!progress.fault) end_txn_audit(log, segment);
   } else if (checked.error().code == Errc::not_found) {
     // The log may be renaming the file. If it is really gone, it still is at the second look.
     const Result<bool> exists = fs_.exists(segment->path_of(kLogSuffix));

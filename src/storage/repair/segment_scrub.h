@@ -7,6 +7,7 @@
 
 #include "storage/health/batch_verifier.h"
 #include "storage/index/index_followers.h"
+#include "storage/index/txn_index_audit.h"
 #include "storage/log/partition_log.h"
 
 namespace cordwood::storage {
@@ -29,6 +30,8 @@ class SegmentScrub {
   Progress check(PartitionLog& log, ByteCount budget);
 
  private:
+  void begin_txn_audit(const Segment& segment, Offset first_base, Offset log_start);
+  void end_txn_audit(const PartitionLog& log, const std::shared_ptr<Segment>& segment);
   bool is_unchanged(const PartitionLog& log) const;
   Result<std::optional<BatchFault>> verify(const Segment& segment, ByteCount budget);
   bool indexes_fit();
@@ -44,6 +47,7 @@ class SegmentScrub {
   // Absent if the file could not be read.
   std::optional<OffsetIndexFollower> offset_index_;
   std::optional<TimeIndexFollower> time_index_;
+  std::optional<TxnIndexAudit> txn_index_;
 };
 
 // A batch header and an index that disagree are taken for a wrong index, but the batch may be corrupt instead. Call

@@ -200,6 +200,8 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   // offset if none is open, and the smallest if that is unknown.
   Offset first_open_at_end() const { return indexes_.first_open_at_end(); }
   void trust_txn_index(Offset first_open_at_end) { indexes_.trust_txn_index(first_open_at_end); }
+  // Has it compared with the batches again before its next use.
+  void distrust_txn_index() { indexes_.set_txn_index_trusted(false); }
   // Durably replaces the transaction index with `entries`. Errors: io, no_space; the old file then stays.
   Result<void> replace_aborted(std::span<const AbortedEntry> entries) { return writer_.replace_aborted(entries); }
 

@@ -177,6 +177,8 @@ void DiskFaults::note(const Target& target, const char* kind, const std::string&
 }
 
 bool DiskFaults::damage(NodeId node) {
+  // only_copy.h destroys the records of a single node.
+  if (world_.cluster.is_single_node()) return damage_derived_file(any_target_on(node));
   constexpr int kAttempts = 6;
   const std::vector<bool (DiskFaults::*)(const Target&)> kinds = {
       &DiskFaults::flip_bit,        &DiskFaults::flip_bit,         &DiskFaults::zero_range,
@@ -330,7 +332,8 @@ bool DiskFaults::damage_derived_file(const Target& target) {
                                        target.files.directory + "/leader-epoch-checkpoint"});
   }
   const Result<io::FileStatus> status = target.disk.status(path);
-  if (!status) return false;
+  // A running broker trusts a transaction index that it has verified, until the scrubber looks at it again.
+  if (!status || (target.is_running && path.ends_with(".txnindex"))) return false;
   const std::int64_t size = status->size.value;
   const bool is_checkpoint = path.ends_with("-checkpoint");
   const std::int64_t position = world_.between(0, std::clamp<std::int64_t>(size - 1, 0, is_checkpoint ? size : 40));
@@ -404,10 +407,19 @@ bool DiskFaults::restore(NodeId node) {
 }
 
 void DiskFaults::run_tool(NodeId node) {
-  const cli::Command& tool = *world_.any_of<const cli::Command*>(
-      {&offline::repair_command, &offline::repair_command, &offline::reindex_command, &offline::roll_command});
+  run_tool(node,
+           *world_.any_of<const cli::Command*>(
+               {&offline::repair_command, &offline::repair_command, &offline::reindex_command, &offline::roll_command}),
+           {"/data"});
+}
+
+void DiskFaults::run_repair_accepting_loss(NodeId node) {
+  run_tool(node, offline::repair_command, {"--accept-loss", "/data"});
+}
+
+void DiskFaults::run_tool(NodeId node, const cli::Command& tool, const std::vector<std::string>& arguments) {
   Machine& machine = world_.cluster.machine(node);
-  const offline::CommandRun run = offline::run_command(tool, {"/data"}, machine.disk(), &world_.cluster.scheduler());
+  const offline::CommandRun run = offline::run_command(tool, arguments, machine.disk(), &world_.cluster.scheduler());
   world_.cluster.journal().note(fmt::format("run `{}` on {}: exit code {}", tool.name, machine.name(), run.code));
   machine.logger().info("{}{}", run.out, run.err);
   ++world_.coverage[run.code == 0 ? "offline tools" : "offline tools that report a fault"];

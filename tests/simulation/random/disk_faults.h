@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "cli/command.h"
 #include "io/memory_file_system.h"
 #include "replica_files.h"
 #include "world.h"
@@ -42,6 +43,7 @@ class DiskFaults {
   bool restore(NodeId node);
   // Runs `cordwood repair`, `reindex` or `roll` on a stopped broker. The tool may reject a damaged replica.
   void run_tool(NodeId node);
+  void run_repair_accepting_loss(NodeId node);
 
   // Call this every few dozen milliseconds.
   void supervise();
@@ -63,6 +65,7 @@ class DiskFaults {
     bool is_running = false;
   };
 
+  void run_tool(NodeId node, const cli::Command& tool, const std::vector<std::string>& arguments);
   Target target_on(NodeId node, const TopicPartition& partition);
   Target any_target_on(NodeId node);
   const StoredSegment* any_segment(const Target& target);

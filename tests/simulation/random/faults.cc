@@ -3,6 +3,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <span>
 #include <utility>
 
 #include "protocol/messages/alter_partition_reassignments.h"
@@ -18,47 +19,47 @@ FaultInjector::FaultInjector(World& world, DiskFaults& disks)
       admin_(world.cluster, "admin", {1'000}),
       removable_replica_(world.any_broker()) {
   const Kind all[] = {
-      {"kills", 3, &FaultInjector::kill_broker},
+      {"kills", 3, &FaultInjector::kill_broker, true},
       {"kills of all brokers", 1, &FaultInjector::kill_all_brokers},
-      {"power cuts", 4, &FaultInjector::cut_broker_power},
+      {"power cuts", 4, &FaultInjector::cut_broker_power, world.flushes_every_write},
       {"wiped disks", 3, &FaultInjector::wipe_broker},
-      {"controlled restarts", 3, &FaultInjector::restart_broker},
+      {"controlled restarts", 3, &FaultInjector::restart_broker, true},
       {"controller restarts", 2, &FaultInjector::restart_controller},
-      {"freezes", 3, &FaultInjector::freeze},
-      {"stalled threads", 3, &FaultInjector::stall_thread},
+      {"freezes", 3, &FaultInjector::freeze, true},
+      {"stalled threads", 3, &FaultInjector::stall_thread, true},
       {"isolated brokers", 4, &FaultInjector::isolate_broker},
       {"cut off followers", 3, &FaultInjector::cut_off_followers},
-      {"cut links", 3, &FaultInjector::cut_one_link},
-      {"slow links", 3, &FaultInjector::slow_down_link},
-      {"reset connections", 2, &FaultInjector::reset_connections},
-      {"periods of lost responses", 2, &FaultInjector::lose_responses},
+      {"cut links", 3, &FaultInjector::cut_one_link, true},
+      {"slow links", 3, &FaultInjector::slow_down_link, true},
+      {"reset connections", 2, &FaultInjector::reset_connections, true},
+      {"periods of lost responses", 2, &FaultInjector::lose_responses, true},
       {"reassignments", 3, &FaultInjector::reassign},
       {"preferred elections", 4, &FaultInjector::elect_preferred_leaders},
-      {"record deletions", 5, &FaultInjector::delete_records},
+      {"record deletions", 5, &FaultInjector::delete_records, true},
   };
-  while (kinds_.empty()) {
-    for (const Kind& kind : all) {
-      if (!world_.one_in(3)) kinds_.insert(kinds_.end(), static_cast<std::size_t>(kind.weight), kind);
+  const auto choose_some = [this](std::span<const Kind> kinds) {
+    for (const Kind& kind : kinds) {
+      if (world_.one_in(3) || (cluster_.is_single_node() && !kind.fits_single_node)) continue;
+      kinds_.insert(kinds_.end(), static_cast<std::size_t>(kind.weight), kind);
     }
-  }
+  };
+  while (kinds_.empty()) choose_some(all);
   if (world_.has_disk_faults) {
     const Kind of_disks[] = {
-        {"faults of running disks", 10, &FaultInjector::damage_running_broker},
-        {"faults of stopped disks", 8, &FaultInjector::damage_stopped_broker},
+        {"faults of running disks", 10, &FaultInjector::damage_running_broker, true},
+        {"faults of stopped disks", 8, &FaultInjector::damage_stopped_broker, true},
         {"faults in a stopped cluster", 4, &FaultInjector::damage_stopped_cluster},
         {"stops for a restore", 4, &FaultInjector::restore_backup},
-        {"full disks", 3, &FaultInjector::fill_disk},
+        {"full disks", 3, &FaultInjector::fill_disk, true},
         {"bad sectors", 6, &FaultInjector::make_block_unreadable},
-        {"read errors", 2, &FaultInjector::fail_reads},
-        {"write errors", 3, &FaultInjector::fail_writes},
+        {"read errors", 2, &FaultInjector::fail_reads, true},
+        {"write errors", 3, &FaultInjector::fail_writes, true},
     };
-    for (const Kind& kind : of_disks) {
-      if (!world_.one_in(3)) kinds_.insert(kinds_.end(), static_cast<std::size_t>(kind.weight), kind);
-    }
+    choose_some(of_disks);
     has_one_bad_disk_ = world_.one_in(5);
   }
   for (const NodeId node : cluster_.brokers()) outages_[node] = {};
-  outages_[kController] = {};
+  if (!cluster_.is_single_node()) outages_[kController] = {};
 }
 
 void FaultInjector::start() {
@@ -73,7 +74,7 @@ void FaultInjector::start() {
     if (!is_lost) return Fate::deliver;
     return world_.one_in(4) ? Fate::swallow : Fate::reset;
   });
-  if (world_.has_disk_faults) back_up_regularly();
+  if (world_.has_disk_faults && !cluster_.is_single_node()) back_up_regularly();
   // Disk faults need some segments first.
   world_.after(world_.between(50, 300) + (world_.has_disk_faults ? 1'000 : 0), [this] { inject_next(); });
 }
@@ -131,7 +132,8 @@ NodeId FaultInjector::victim() {
 
 NodeId FaultInjector::other_node(NodeId node) {
   std::vector<NodeId> others = cluster_.brokers();
-  others.insert(others.end(), {kController, kClients});
+  if (!cluster_.is_single_node()) others.push_back(kController);
+  others.push_back(kClients);
   std::erase(others, node);
   return world_.any_of(others);
 }
@@ -241,7 +243,7 @@ bool FaultInjector::restart_controller() {
 }
 
 bool FaultInjector::freeze() {
-  Machine& machine = cluster_.machine(world_.one_in(5) ? kController : victim());
+  Machine& machine = cluster_.machine(world_.one_in(5) && !cluster_.is_single_node() ? kController : victim());
   if (machine.state() == MachineState::stopped || machine.is_frozen()) return false;
   machine.freeze();
   world_.after(duration_ms(), [&machine] { machine.thaw(); });

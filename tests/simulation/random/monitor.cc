@@ -16,7 +16,7 @@
 namespace cordwood::broker::simulation::randomized {
 
 void Monitor::inspect() {
-  if (world_.cluster.machine(kController).controller() == nullptr) return;
+  if (!world_.cluster.is_single_node() && world_.cluster.machine(kController).controller() == nullptr) return;
   const std::shared_ptr<const metadata::Image> image = world_.cluster.image();
   for (const TopicPartition& partition : world_.partitions) {
     if (image != previous_) note_change(partition, *previous_->partition(partition), *image->partition(partition));
@@ -142,7 +142,8 @@ std::string Monitor::describe_replicas() {
     for (const NodeId node : world_.cluster.brokers()) {
       const Machine& machine = world_.cluster.machine(node);
       if (machine.broker() == nullptr || !machine.has_become_ready()) continue;
-      const RepairStatus repairs = machine.broker()->partitions().healer()->status();
+      const ReplicaHealer* healer = machine.broker()->partitions().healer();
+      const RepairStatus repairs = healer != nullptr ? healer->status() : RepairStatus();
       if (const auto found = repairs.replicas.find(partition); found != repairs.replicas.end()) {
         const ReplicaTrouble& trouble = found->second;
         text +=

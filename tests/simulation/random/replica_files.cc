@@ -12,6 +12,8 @@ namespace {
 // No run has this many elections, and a flipped leader epoch is at least this high, or negative.
 constexpr std::int32_t kImpossibleEpoch = 256;
 
+}  // namespace
+
 std::vector<StoredBatch> find_batches(BytesView file) {
   std::vector<StoredBatch> batches;
   for (std::size_t position = 0; position + record::kHeaderSize <= file.size(); ++position) {
@@ -25,8 +27,6 @@ std::vector<StoredBatch> find_batches(BytesView file) {
   }
   return batches;
 }
-
-}  // namespace
 
 ReplicaFiles ReplicaFiles::read(io::FileSystem& disk, const TopicPartition& partition) {
   using storage::SegmentFileKind;
@@ -46,7 +46,7 @@ ReplicaFiles ReplicaFiles::read(io::FileSystem& disk, const TopicPartition& part
       const ByteVector bytes = io::read_file(disk, path).value();
       files.segments.push_back({path.substr(0, path.rfind('.')), *name.offset, std::ssize(bytes), find_batches(bytes)});
       std::erase(files.indexes_without_segment, *name.offset);
-    } else if (name.kind != SegmentFileKind::txn_index) {
+    } else {
       files.derived_files.push_back(path);
       // The listing is sorted, so a segment follows its offset index.
       if (name.kind == SegmentFileKind::offset_index) files.indexes_without_segment.push_back(*name.offset);

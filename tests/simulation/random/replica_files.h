@@ -22,6 +22,9 @@ struct StoredBatch {
   std::int64_t end() const { return position + std::ssize(bytes); }
 };
 
+// Wherever they lie in the file.
+std::vector<StoredBatch> find_batches(BytesView file);
+
 struct StoredSegment {
   std::string stem;  // the path without a suffix
   Offset base_offset;
@@ -33,7 +36,7 @@ struct ReplicaFiles {
   std::string directory;
   std::vector<StoredSegment> segments;
   std::vector<Offset> indexes_without_segment;
-  std::vector<std::string> derived_files;  // the paths of offset and time indexes, snapshots and the leader epoch file
+  std::vector<std::string> derived_files;  // the paths of indexes, snapshots and the leader epoch file
   bool is_being_swapped = false;           // by a repair or by the cleaner
 
   // A missing directory reads as an empty one.

@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "faults.h"
 #include "monitor.h"
+#include "only_copy.h"
 #include "operator_command.h"
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/offset_fetch.h"
@@ -30,7 +31,15 @@ bool has_disk_faults(std::uint64_t seed) {
 }
 
 bool is_long_run(std::uint64_t seed) {
-  return seed - (has_disk_faults(seed) ? kFirstDiskSeed : 0) >= kFirstLongSeed;
+  return seed % kFirstDiskSeed >= kFirstLongSeed;
+}
+
+bool is_single_node(std::uint64_t seed) {
+  return seed >= kFirstSingleNodeSeed;
+}
+
+bool flushes_every_write(std::uint64_t seed) {
+  return is_single_node(seed) && seed % 3 == 0;
 }
 
 bool runs_cleaner(std::uint64_t seed) {
@@ -41,7 +50,7 @@ bool runs_cleaner(std::uint64_t seed) {
 Settings settings_for(std::uint64_t seed) {
   SeededRandom random(seed);
   Settings settings = {
-      {"min.insync.replicas", "2"},
+      {"min.insync.replicas", is_single_node(seed) ? "1" : "2"},
       {"broker.heartbeat.interval.ms", "200"},
       {"broker.session.timeout.ms", "600"},
       {"request.timeout.ms", "700"},
@@ -70,10 +79,18 @@ Settings settings_for(std::uint64_t seed) {
   };
   if (runs_cleaner(seed)) settings.emplace_back("log.roll.ms", "1000");
   if (has_disk_faults(seed)) settings.emplace_back("log.cleaner.delete.retention.ms", "1500");
+  if (flushes_every_write(seed)) settings.emplace_back("log.flush.interval.messages", "1");
   if (random.below(3) == 0) settings.emplace_back("replica.fetch.max.bytes", "600");
   if (random.below(3) == 0) settings.emplace_back("num.replica.fetchers", "2");
   if (random.below(3) == 0) settings.emplace_back("metadata.log.max.record.bytes.between.snapshots", "1500");
   return settings;
+}
+
+ClusterOptions options_for(std::uint64_t seed) {
+  return {.seed = seed,
+          .brokers = is_single_node(seed) ? 1 : 3,
+          .settings = settings_for(seed),
+          .is_single_node = is_single_node(seed)};
 }
 
 class Run {
@@ -81,7 +98,7 @@ class Run {
   Run(std::uint64_t seed, PlantedBug bug)
       : seed_(seed),
         bug_(bug),
-        cluster_(SimulatedCluster::create({.seed = seed, .settings = settings_for(seed)}).value()) {
+        cluster_(SimulatedCluster::create(options_for(seed)).value()) {
     print_journal_on_request(cluster_->journal());
   }
 
@@ -92,6 +109,7 @@ class Run {
       monitor_.emplace(world_);
       apply_load_and_faults();
       if (recover()) check_history();
+      if (cluster_->is_single_node() && !world_.history.violation()) damage_the_only_copy(world_, disks_, client_);
     }
     read_log_lines();
     const std::optional<Violation>& violation = world_.history.violation();
@@ -102,11 +120,13 @@ class Run {
   Result<void> form_cluster() {
     TRY(cluster_->start_all());
     TopicConfigs configs = {{"internal.segment.bytes", std::to_string(world_.between(800, 6'000))}};
-    if (world_.one_in(8)) configs["flush.messages"] = std::to_string(world_.between(1, 5));
-    TRY(client_.create_topic(world_.data[0].topic, {{1, 2, 3}, {2, 3, 1}}, configs));
+    if (world_.one_in(8) && !world_.flushes_every_write) configs["flush.messages"] = std::to_string(world_.between(1, 5));
+    const bool is_alone = cluster_->is_single_node();
+    TRY(client_.create_topic(world_.data[0].topic, is_alone ? Assignment{{1}, {1}} : Assignment{{1, 2, 3}, {2, 3, 1}},
+                             configs));
     if (world_.has_disk_faults) {
       configs["cleanup.policy"] = "compact";
-      TRY(client_.create_topic(world_.table.topic, {{3, 1, 2}}, configs));
+      TRY(client_.create_topic(world_.table.topic, is_alone ? Assignment{{1}} : Assignment{{3, 1, 2}}, configs));
     }
     // The first FindCoordinator of each type creates its internal topic.
     for (const std::int8_t key_type : std::initializer_list<std::int8_t>{0, 1}) {
@@ -178,7 +198,7 @@ class Run {
   // Some runs end with the one case that needs the operator.
   bool end_disk_faults() {
     if (!expect([this] { return !faults_.has_outage(); }, "a node does not stop")) return false;
-    if (!world_.one_in(4)) return true;
+    if (cluster_->is_single_node() || !world_.one_in(4)) return true;
     run_for({1'500});
     const std::optional<NodeId> absent = faults_.lose_one_broker_in_a_crash();
     if (!absent) return true;
@@ -221,7 +241,8 @@ class Run {
   bool settle() {
     const auto is_running = [this](NodeId node) { return cluster_->machine(node).state() == MachineState::running; };
     const auto is_settled = [&] {
-      return is_running(kController) && std::ranges::all_of(cluster_->brokers(), is_running) && monitor_->is_settled();
+      return (cluster_->is_single_node() || is_running(kController)) &&
+             std::ranges::all_of(cluster_->brokers(), is_running) && monitor_->is_settled();
     };
     if (run_until(is_settled, kRecoveryTimeout)) return true;
     world_.history.violated(Invariant::cluster_recovers, "a node is down, a replica lags, or a transaction stays open");
@@ -292,7 +313,7 @@ class Run {
   std::uint64_t seed_;
   PlantedBug bug_;
   std::unique_ptr<SimulatedCluster> cluster_;
-  World world_{*cluster_, has_disk_faults(seed_)};
+  World world_{*cluster_, has_disk_faults(seed_), flushes_every_write(seed_)};
   SimulatedClient client_{*cluster_, "checker", {2'000}};
   DiskFaults disks_{world_};
   FaultInjector faults_{world_, disks_};

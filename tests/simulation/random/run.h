@@ -14,6 +14,8 @@ namespace cordwood::broker::simulation::randomized {
 inline constexpr std::uint64_t kFirstLongSeed = 1'000;
 // Seeds from this one on also damage disks. The first kFirstLongSeed of them are short.
 inline constexpr std::uint64_t kFirstDiskSeed = 100'000;
+// The same for a single node.
+inline constexpr std::uint64_t kFirstSingleNodeSeed = 200'000;
 
 struct RunResult {
   std::optional<Violation> violation;

@@ -16,6 +16,8 @@ constexpr std::uint64_t kParts = 4;
 constexpr std::uint64_t kShortSeedsPerPart = 50;
 constexpr std::uint64_t kLongSeedsPerPart = 2'500;
 constexpr std::uint64_t kShortDiskSeedsPerPart = 10;
+constexpr std::uint64_t kLongDiskSeedsPerPart = 1'250;
+constexpr std::uint64_t kLongSingleNodeSeedsPerPart = 250;
 constexpr int kMaxReportedFailures = 5;
 
 // Runs the seeds from `first` to `last` inclusive.
@@ -78,6 +80,31 @@ TEST_P(RandomDiskFaults, LoseNoRecord) {
   for (const char* event : {"flipped bits", "shortened segments", "missing segments", "copied ranges", "tombstones"}) {
     EXPECT_GT(coverage[event], 0) << event;
   }
+  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
+  const std::uint64_t first_long = kFirstDiskSeed + kFirstLongSeed + GetParam() * kLongDiskSeedsPerPart;
+  run_seeds(first_long, first_long + kLongDiskSeedsPerPart - 1, coverage);
+  for (const char* event :
+       {"zeroed blocks", "missing directories", "unreadable blocks", "damaged checkpoints",
+        "damaged indexes and snapshots", "faults in a second replica", "stale backups", "full disks", "read errors",
+        "write errors", "copied logs", "offline tools", "operator commands"}) {
+    EXPECT_GT(coverage[event], 0) << event;
+  }
+}
+
+TEST_P(RandomDiskFaults, CostASingleNodeOnlyWhatTheyDestroy) {
+  Coverage coverage;
+  const std::uint64_t first = kFirstSingleNodeSeed + GetParam() * kShortDiskSeedsPerPart;
+  run_seeds(first, first + kShortDiskSeedsPerPart - 1, coverage);
+  for (const char* event : {"acknowledged batches", "committed transactions", "damaged indexes and snapshots"}) {
+    EXPECT_GT(coverage[event], 0) << event;
+  }
+  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
+  const std::uint64_t first_long = kFirstSingleNodeSeed + kFirstLongSeed + GetParam() * kLongSingleNodeSeedsPerPart;
+  run_seeds(first_long, first_long + kLongSingleNodeSeedsPerPart - 1, coverage);
+  for (const char* event : {"flipped bits", "zeroed blocks", "shortened segments", "missing segments", "power cuts",
+                            "full disks", "read errors", "write errors", "offline tools", "reports of the scrubber"}) {
+    EXPECT_GT(coverage[event], 0) << event;
+  }
 }
 
 INSTANTIATE_TEST_SUITE_P(Part, RandomDiskFaults, testing::Range<std::uint64_t>(0, kParts));
@@ -95,6 +122,7 @@ TEST(Simulation, TheSameSeedGivesTheSameHistory) {
   EXPECT_NE(run_seed(4).digest, first);
   EXPECT_EQ(run_seed(3).digest, first);
   EXPECT_EQ(run_seed(kFirstDiskSeed + 1).digest, run_seed(kFirstDiskSeed + 1).digest);
+  EXPECT_EQ(run_seed(kFirstSingleNodeSeed).digest, run_seed(kFirstSingleNodeSeed).digest);
 }
 
 // The first violation among the seeds that RandomFaults passes without the bug.

@@ -21,6 +21,7 @@ using Coverage = std::map<std::string, std::int64_t>;
 struct World {
   SimulatedCluster& cluster;
   const bool has_disk_faults = false;
+  const bool flushes_every_write = false;
   History history;
   Coverage coverage;
   const std::vector<TopicPartition> data = {{"events", PartitionId{0}}, {"events", PartitionId{1}}};

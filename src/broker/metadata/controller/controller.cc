@@ -9,6 +9,7 @@
 #include <set>
 
 #include "base/mutex.h"
+#include "broker/lifecycle/worker_executor.h"
 #include "broker/metadata/apply.h"
 #include "broker/metadata/controller/broker_lifecycle.h"
 #include "broker/metadata/controller/deferred_start.h"
@@ -35,7 +36,7 @@ struct Controller::Impl {
 
   Impl(storage::LogEnvironment environment, storage::LogManager& log_manager, ControllerOptions controller_options)
       : env(environment), logs(log_manager), options(std::move(controller_options)),
-        executor(*environment.clock, "controller") {}
+        executor(*environment.clock, "controller", options.executor) {}
 
   storage::LogEnvironment env;
   storage::LogManager& logs;
@@ -62,7 +63,7 @@ struct Controller::Impl {
   bool drain_posted GUARDED_BY(mu) = false;
 
   // Last: its thread must end before anything above goes away.
-  ThreadExecutor executor;
+  WorkerExecutor executor;
 
   ImagePtr image() {
     MutexLock lock(mu);
@@ -380,6 +381,10 @@ struct Controller::Impl {
   // Runs `operation` on the controller's thread and waits for it.
   template <class Operation>
   auto run(Operation operation) {
+    if (options.executor != nullptr) {
+      drain();
+      return operation();
+    }
     std::promise<decltype(operation())> promise;
     auto outcome = promise.get_future();
     executor.post([&] { promise.set_value(operation()); });
@@ -536,6 +541,10 @@ void Controller::add_listener(Listener listener) {
 }
 
 void Controller::submit(Decide decide) { impl_->submit(std::move(decide)); }
+
+void Controller::wait_until_idle() {
+  impl_->run([] { return true; });
+}
 
 void Controller::run_between_changes(std::function<void(const Image&)> task) {
   submit([task = std::move(task)](const Image& image) {

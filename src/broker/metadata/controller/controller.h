@@ -42,6 +42,9 @@ struct ControllerOptions {
   MetadataLogSettings log;
   // Called once if a metadata_dir outside the log directories fails. LogManager reports the failure of any other.
   std::function<void()> on_directory_failure;
+  // If set, the controller has no thread of its own. This executor must run on the thread that calls the controller,
+  // as in a simulation, and must outlive it.
+  Executor* executor = nullptr;
 };
 
 class Controller final : public MetadataSource {
@@ -80,6 +83,8 @@ class Controller final : public MetadataSource {
   // Listeners are called with each committed change, before its done().
   void add_listener(Listener listener) override;
   void run_between_changes(std::function<void(const Image&)> task) override;
+  // Returns when everything that was submitted is done. Do not call it on the controller's thread.
+  void wait_until_idle();
   // After shut_down() or a failure of the metadata log, `decide` still runs and its done() gets the error.
   void submit(Decide decide);
 

@@ -185,6 +185,8 @@ bool FollowedPartitions::on_records(Follower& follower, const protocol::FetchRes
     retry(follower, Retry::quickly, FollowerState::retrying, "the leader sent no complete batch of its epoch");
     return false;
   }
+  // An incremental response leaves out a partition without news.
+  if (follower.log->awaits_empty_response(high_watermark, records)) session_.reset();
   if (has_appended) follower.last_served = ++last_served_;
   follower.failures = 0;
   if (std::exchange(follower.has_logged_problem, false)) {

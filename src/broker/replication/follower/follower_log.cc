@@ -86,6 +86,15 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
                            *checked.corruption)};
 }
 
+// A new leader's high watermark may lag behind what its predecessor committed. A record of its epoch lies beyond that.
+bool FollowerLog::awaits_empty_response(Offset leader_high_watermark, BytesView records) {
+  const storage::PartitionLog& log = *partition_->log();
+  storage::LogIntegrity& integrity = log.integrity();
+  if (!integrity.is_short() || integrity.has_caught_up() || log.log_end_offset() < leader_high_watermark) return false;
+  if (records.empty() || log.last_record_epoch() == leader_epoch_) integrity.note_caught_up();
+  return !integrity.has_caught_up();
+}
+
 Result<void> FollowerLog::follow_log_start(storage::PartitionLog& log, Offset start) {
   if (start <= log.log_start_offset()) return {};
   // Later snapshots replace the pruned records of this topic, and must not be less durable than the deletion.
@@ -115,10 +124,12 @@ Result<void> FollowerLog::allow_compacted(storage::PartitionLog& log, const Chec
     integrity.report({.is_stale = true, .cause = "it has been behind for longer than delete.retention.ms"});
     return Error{Errc::closed, "its log must be copied again"};
   }
-  if (gap_end <= integrity.sparse_below()) return {};
+  if (gap_end <= integrity.health().sparse_below) return {};
   // One write covers all that the leader can have compacted so far.
-  Result<void> allowed = integrity.allow_gaps_below(
-      *context_.fs, log.directory(), config.cleanup_compact ? std::max(gap_end, leader_high_watermark) : gap_end);
+  const Offset sparse_below = config.cleanup_compact ? std::max(gap_end, leader_high_watermark) : gap_end;
+  Result<void> allowed = integrity.save(*context_.fs, log.directory(), [&](storage::ReplicaHealth& health) {
+    health.add({.sparse_below = sparse_below});
+  });
   if (allowed || allowed.error().code != Errc::not_found) return allowed;
   // The log looks for its files only after an append, and none can succeed.
   integrity.report_corruption(log.log_start_offset(), "its directory was removed");

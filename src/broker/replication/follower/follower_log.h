@@ -38,6 +38,10 @@ class FollowerLog {
   // offsets were followed as far as the log reaches.
   Result<ByteCount> append(BytesView records, Offset leader_high_watermark, Offset leader_log_start);
 
+  // Call this after append(). It notes when a short replica has caught up, and returns true if only a response without
+  // records can show that.
+  bool awaits_empty_response(Offset leader_high_watermark, BytesView records);
+
   // position() reports a log start that append() has moved only after this call, which says that it is checkpointed.
   bool has_unsaved_log_start() const { return saved_log_start_.has_value(); }
   void on_log_start_saved() { saved_log_start_.reset(); }

@@ -44,8 +44,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     CopyRange range = range_for(step_.peers.replicas[index]);
     range.allows_gaps = true;
     copy_from(index, std::move(range), [this, index](const CopiedRange& copied) {
-      const Offset never_cleaned_from = std::max(checkpoints_.cleaned_below, step_.log->health().sparse_below);
-      const bool is_same = copied.bytes == hole_.size() || (!copied.is_compacted && hole_.from >= never_cleaned_from);
+      const bool is_same = is_same_range(copied);
       if (copied.end == CopiedRange::End::diverged) return cut();
       if (copied.end != CopiedRange::End::complete || !is_same) {
         const bool is_beyond_leader = step_.peers.replicas[index].is_leader &&
@@ -64,6 +63,13 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   }
 
  private:
+  bool is_same_range(const CopiedRange& copied) const {
+    const storage::ReplicaHealth health = step_.log->health();
+    if (!copied.is_compacted && hole_.from >= std::max(health.compacted_below, health.sparse_below)) return true;
+    // An empty range may have held a tombstone, unless our own compaction has been past it.
+    return copied.bytes == hole_.size() && (copied.bytes > ByteCount{0} || to_ <= checkpoints_.cleaned_below);
+  }
+
   bool begin() {
     cursor_ = std::clamp(checkpoints_.log_start, hole_.from, to_);
     min_base_ =
@@ -87,7 +93,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       return peer.is_leader || batch.last_offset < peer.high_watermark || batch.leader_epoch == hole_.epoch_after ||
              (after != epochs_.begin() && std::prev(after)->epoch.value == batch.leader_epoch);
     };
-    return {cursor_, to_, min_base_, false, epoch_, hole_.epoch_after, belongs};
+    const bool is_unordered = hole_.from < step_.log->health().unordered_below;
+    return {cursor_, to_, min_base_, false, epoch_, hole_.epoch_after, belongs, is_unordered};
   }
 
   void copy_from(std::size_t index, CopyRange range, std::function<void(const CopiedRange&)> then) {

@@ -29,7 +29,7 @@ std::string why_copy_ended(const PeerReplica& peer, const CopiedRange& copied) {
 // Stages the peer's batches from `from` to its end. They are discarded unless the copy is complete.
 void copy_to_end(const StepPtr& step, const PeerReplica& peer, CopyRange range, AfterCopy then) {
   range.to = peer.tip.end;
-  range.allows_gaps = true;
+  range.allows_gaps = range.allows_unordered_epochs = true;
   copy_range(step->client, peer, step->log, std::move(range),
              [step, then = std::move(then)](const Result<CopiedRange>& copied) {
                if (!copied) return step->done(copied.error());
@@ -53,8 +53,9 @@ void replace_log(const StepPtr& step, const PeerReplica& peer, OldLog old, After
     };
     if (old == OldLog::may_have_more && !step_goes_on(*step, step->log->with_files(keep_old))) return;
     // The leader has gone on meanwhile, and may have counted on records that only the old log had.
-    if (!step_goes_on(*step, step->log->commit({.last_gap_end = copied.last_gap_end, .is_short = peer.is_leader})))
-      return;
+    const storage::HeldLog::Change change{
+        .last_gap_end = copied.last_gap_end, .unordered_end = copied.unordered_end, .is_short = peer.is_leader};
+    if (!step_goes_on(*step, step->log->commit(change))) return;
     step->log->advance_log_start(peer.log_start);
     then(copied);
   });
@@ -91,23 +92,23 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
     for (const PeerReplica& peer : step_->peers.replicas) {
       if (peer.has_corrupt_tip) step_->peers.silence = fmt::format("the last batch of broker {} is corrupt", peer.id);
     }
-    if (!step_->has_heard_all()) {
-      return step_->done(RepairOutcome{RepairOutcome::Kind::must_wait,
-                                       fmt::format("the log ends at offset {}, another replica may have more, and {}",
-                                                   tip_.end, step_->peers.silence)});
-    }
     const std::vector<PeerReplica>& peers = step_->peers.replicas;
     committed_end_ = std::max(step_->log->health().committed_end, step_->log->checkpoints().high_watermark);
     for (const PeerReplica& peer : peers) committed_end_ = std::max(committed_end_, peer.high_watermark);
     const auto best = std::ranges::max_element(peers, {}, &PeerReplica::tip);
     const bool is_peer_better = best != peers.end() && best->tip > tip_;
     end_ = is_peer_better ? best->tip.end : tip_.end;
+    if (!step_->has_heard_all() && (!step_->is_impatient || end_ < committed_end_)) {
+      return wait(fmt::format("the log ends at offset {}, another replica may have more, and {}", tip_.end,
+                              step_->peers.silence));
+    }
     if (end_ < committed_end_ && !step_->accepts_loss) {
       return step_->done(RepairOutcome{
           RepairOutcome::Kind::needs_operator,
           fmt::format("records were committed up to offset {}, but the best log of all replicas ends at {}",
                       committed_end_, end_)});
     }
+    if (!is_peer_better && !step_->log->health().has_evidence()) return finish({});
     if (!is_peer_better) return finish({.text = fmt::format("no replica has more than its {} offsets", tip_.end)});
     best_ = *best;
     if (tip_.epoch < 0 || best_.log_start >= tip_.end) return replace(OldLog::is_covered);
@@ -136,7 +137,7 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
     if (copied.end != CopiedRange::End::complete) return wait(why_copy_ended(best_, copied));
     // The peer may have removed a tombstone for a value that we still have.
     if (copied.is_compacted && step_->is_compacted) return replace(OldLog::is_covered);
-    if (!step_goes_on(*step_, step_->log->commit({.last_gap_end = copied.last_gap_end}))) return;
+    if (!step_goes_on(*step_, step_->log->commit({copied.last_gap_end, copied.unordered_end}))) return;
     finish({.text = fmt::format("copied offsets {} to {} from broker {}", tip_.end, end_.value - 1, best_.id),
             .bytes = copied.bytes});
   }
@@ -155,9 +156,10 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
     const std::vector<PeerReplica>& peers = step_->peers.replicas;
     if (!peers.empty()) step_->log->advance_log_start(std::ranges::min(peers, {}, &PeerReplica::log_start).log_start);
     if (!step_goes_on(*step_, step_->log->clear_short())) return;
-    if (end_ < committed_end_ || !step_->peers.silence.empty()) {
+    if (step_->accepts_loss && (end_ < committed_end_ || !step_->peers.silence.empty())) {
       outcome.kind = RepairOutcome::Kind::lost;
-      outcome.text += fmt::format("; as the operator has decided, any records from offset {} on are given up", end_);
+      outcome.text += fmt::format("{}as the operator has decided, any records from offset {} on are given up",
+                                  outcome.text.empty() ? "" : "; ", end_);
     }
     step_->done(std::move(outcome));
   }

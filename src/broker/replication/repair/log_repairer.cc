@@ -125,15 +125,7 @@ Result<void> LogRepairer::choose_step(const Round& round) {
     std::optional<storage::Hole> hole = TRY(round.log->next_hole());
     // Recovery rejects a few batches that a survey accepts. It then cuts the log as on a single node.
     if (!hole) return release(round, job.fruitless_releases < 3 ? std::optional(epoch) : std::nullopt);
-    const storage::HeldLog::Checkpoints checkpoints = round.log->checkpoints();
-    const Offset known_end = std::max(checkpoints.recovery_point, checkpoints.high_watermark);
-    // The last batch may follow a gap that all replicas have.
-    if (!hole->to && hole->doubtful_end > hole->from && hole->doubtful_end <= known_end) hole->to = hole->doubtful_end;
-    if (hole->to) {
-      ask_peers(round, [hole](RepairStep step) { fill_hole(std::move(step), *hole); });
-    } else {
-      on_outcome(round, cut_at_hole(*context_.environment.fs, *round.log, *hole));
-    }
+    repair_hole(round, std::move(*hole));
     return {};
   }
   const ShortVerdict verdict =
@@ -148,6 +140,28 @@ Result<void> LogRepairer::choose_step(const Round& round) {
   return {};
 }
 
+void LogRepairer::repair_hole(const Round& round, storage::Hole hole) {
+  const storage::HeldLog::Checkpoints checkpoints = round.log->checkpoints();
+  const Offset known_end = std::max(checkpoints.recovery_point, checkpoints.high_watermark);
+  // The last batch may follow a gap that all replicas have. A later epoch would show that the logs have diverged.
+  if (!hole.to && hole.doubtful_end > hole.from && hole.doubtful_end <= known_end) {
+    hole.to = hole.doubtful_end;
+    hole.epoch_after = std::ranges::max(hole.first_doubtful, {}, &storage::BatchInfo::leader_epoch).leader_epoch;
+  }
+  if (!hole.to && !hole.whole_until) return on_outcome(round, cut_at_hole(*context_.environment.fs, *round.log, hole));
+  const auto replace = [hole](RepairStep step) {
+    return hole.to ? fill_hole(std::move(step), hole) : step.done(cut_at_hole(step.fs, *step.log, hole));
+  };
+  if (!hole.whole_until) return ask_peers(round, replace);
+  ask_peers(round, [hole, replace](RepairStep step) { confirm_epochs(std::move(step), hole, replace); });
+}
+
+// Kafka would elect such a replica at once, so it waits no longer than the controller waits for a silent broker.
+bool LogRepairer::is_within_grace(const Job& job) const {
+  const DurationNs grace = to_ns(context_.config.broker_session_timeout_ms);
+  return !job.stuck_since || context_.environment.clock->monotonic() - *job.stuck_since < grace;
+}
+
 void LogRepairer::ask_peers(const Round& round, std::function<void(RepairStep)> step) {
   client_.survey(*round.image, round.partition, [this, round, step = std::move(step)](PeerSurvey peers) {
     step({.fs = *context_.environment.fs,
@@ -157,6 +171,7 @@ void LogRepairer::ask_peers(const Round& round, std::function<void(RepairStep)> 
           .has_leader = is_led_by_other(round.state, context_.config.node_id),
           .is_compacted = round.config.cleanup_compact,
           .accepts_loss = jobs_.at(round.partition).history.accepts_loss,
+          .is_impatient = !round.log->health().has_evidence() && !is_within_grace(jobs_.at(round.partition)),
           .done = [this, round](const Result<RepairOutcome>& outcome) { on_outcome(round, outcome); }});
   });
 }
@@ -204,7 +219,9 @@ void LogRepairer::report_problem(const Round& round, ReplicaCondition condition,
   Job& job = jobs_.at(round.partition);
   const MonotonicNs now = context_.environment.clock->monotonic();
   if (!job.stuck_since) job.stuck_since = now;
-  const bool is_quiet = condition == ReplicaCondition::waiting && now - *job.stuck_since < to_ns(kQuietRepairWait);
+  const DurationMs quiet_for =
+      kQuietRepairWait + (round.log->health().has_evidence() ? DurationMs{0} : context_.config.broker_session_timeout_ms);
+  const bool is_quiet = condition == ReplicaCondition::waiting && now - *job.stuck_since < to_ns(quiet_for);
   if (is_quiet || std::exchange(job.logged_problem, problem) == problem) return;
   Logger& logger = *context_.environment.logger;
   const TopicPartition& name = round.partition;

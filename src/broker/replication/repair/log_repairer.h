@@ -60,6 +60,8 @@ class LogRepairer {
   void run_queued();
   void run(const TopicPartition& partition);
   Result<void> choose_step(const Round& round);
+  void repair_hole(const Round& round, storage::Hole hole);
+  bool is_within_grace(const Job& job) const;
   void ask_peers(const Round& round, std::function<void(RepairStep)> step);
   Result<void> release(const Round& round, std::optional<LeaderEpoch> guard_epoch);
   void on_outcome(const Round& round, const Result<RepairOutcome>& outcome);

@@ -62,7 +62,9 @@ class RangeCopy : public std::enable_shared_from_this<RangeCopy> {
     if (range_.belongs && !range_.belongs(info)) return lacks_until(next(info.last_offset));
     const bool epoch_fits =
         info.magic < 2 || (info.leader_epoch >= copied_.last_epoch && info.leader_epoch <= range_.max_epoch);
-    if (base < range_.min_base || info.last_offset >= range_.to || !epoch_fits) return End::diverged;
+    if (base < range_.min_base || info.last_offset >= range_.to) return End::diverged;
+    if (!epoch_fits && !range_.allows_unordered_epochs) return End::diverged;
+    if (!epoch_fits) copied_.unordered_end = next(info.last_offset);
     if (info.magic == 2 && batch.header.record_count <= batch.header.last_offset_delta) copied_.is_compacted = true;
     range_.min_base = copied_.reached = next(info.last_offset);
     copied_.last_epoch = info.leader_epoch;

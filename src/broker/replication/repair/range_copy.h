@@ -20,6 +20,7 @@ struct CopyRange {
   std::int32_t max_epoch = INT32_MAX;
   // Whether a batch of the peer is known to belong in this log. All do if this is empty.
   std::function<bool(const storage::BatchInfo&)> belongs;
+  bool allows_unordered_epochs = false;
 };
 
 struct CopiedRange {
@@ -35,6 +36,7 @@ struct CopiedRange {
   ByteCount bytes;
   std::int32_t last_epoch = -1;
   Offset last_gap_end{0};
+  Offset unordered_end{0};  // of the last batch whose leader epoch is lower than that before it
   bool is_compacted = false;  // records are missing between the batches or inside one
   std::string problem;
 };

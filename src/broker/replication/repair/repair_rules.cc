@@ -40,7 +40,8 @@ ShortVerdict decide_short_replica(const metadata::PartitionState& state, NodeId 
   // Below metadata.version 3.7-IV2 there are no directories, and a replica cannot ask to be removed.
   const bool can_step_down = !state.directories.empty();
   if (is_led_by_other(state, node)) {
-    if (is_in_isr(state, node)) return history.has_left_isr ? ShortVerdict::cured : ShortVerdict::wait;
+    if (is_in_isr(state, node) && !history.has_left_isr) return ShortVerdict::wait;
+    if (is_in_isr(state, node)) return history.has_caught_up ? ShortVerdict::cured : ShortVerdict::follow;
     if (!history.served_in_epoch) return counts_as_complete(state, node) ? ShortVerdict::follow : ShortVerdict::cured;
     // The image may be older than an expansion of the ISR. The report of the loss follows any such expansion.
     const bool is_known_to_be_out = history.has_left_isr || is_recorded_as_lost(state, node) || !can_step_down;

@@ -31,8 +31,9 @@ struct ShortHistory {
   // The leader epoch in which it last served the replica, if it did so before the fault. A leader may then still
   // remember a position that the replica has lost.
   std::optional<std::int32_t> served_in_epoch;
-  // The replica was seen outside the ISR after its fault, so any later membership was earned.
-  bool has_left_isr = false;
+  bool has_left_isr = false;  // it was seen outside the ISR after its fault
+  // It has fetched all committed records since then. A leader may add it to the ISR for a fetch from before the fault.
+  bool has_caught_up = false;
   bool accepts_loss = false;  // the operator has said so
 };
 

@@ -43,12 +43,10 @@ std::optional<ReplicaCondition> RepairBoard::condition_of(const TopicPartition& 
   return entry == status_.replicas.end() ? std::nullopt : std::optional(entry->second.condition);
 }
 
-void RepairBoard::list(const TopicPartition& partition, ReplicaTrouble trouble) {
+void RepairBoard::list(const TopicPartition& partition, ReplicaTrouble trouble, bool is_first_fault) {
   const MutexLock lock(mu_);
-  const auto [entry, is_new] = status_.replicas.try_emplace(partition, trouble);
-  ReplicaTrouble& listed = entry->second;
-  const bool was_only_full = is_new || listed.condition == ReplicaCondition::disk_full;
-  if (was_only_full && trouble.condition != ReplicaCondition::disk_full) {
+  ReplicaTrouble& listed = status_.replicas.try_emplace(partition, trouble).first->second;
+  if (is_first_fault) {
     ++status_.faults;
     listed = std::move(trouble);
   } else if (!is_closed_condition(listed.condition) || !is_closed_condition(trouble.condition)) {

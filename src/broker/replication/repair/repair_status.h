@@ -52,8 +52,8 @@ class RepairBoard {
   RepairStatus status() const;
   std::optional<ReplicaCondition> condition_of(const TopicPartition& partition) const;
 
-  // Keeps the time and the cause of a replica that is already listed.
-  void list(const TopicPartition& partition, ReplicaTrouble trouble);
+  // Keeps the time and the cause of a replica that is already listed, unless this is its first fault.
+  void list(const TopicPartition& partition, ReplicaTrouble trouble, bool is_first_fault);
   // Does nothing unless the replica is listed as closed.
   void set_progress(const TopicPartition& partition, ReplicaCondition condition, std::string problem);
   void remove(const TopicPartition& partition);

@@ -35,6 +35,7 @@ struct RepairStep {
   bool has_leader = false;  // other than this broker, whether it responded or not
   bool is_compacted = false;
   bool accepts_loss = false;  // the replicas that did not respond count as having nothing
+  bool is_impatient = false;  // they also do for a log that is only unproven
   std::function<void(Result<RepairOutcome>)> done;
 
   bool has_heard_all() const { return peers.silence.empty() || accepts_loss; }
@@ -42,6 +43,8 @@ struct RepairStep {
 
 // Fills a hole whose `to` is set. It cuts the log there instead if the rest was never committed.
 void fill_hole(RepairStep step, const storage::Hole& hole);
+// Accepts the leader epochs of a hole that has `whole_until`, or calls `otherwise` if they are corrupt.
+void confirm_epochs(RepairStep step, const storage::Hole& hole, std::function<void(RepairStep)> otherwise);
 // Removes the hole and all that follows it. It needs no peer.
 Result<RepairOutcome> cut_at_hole(io::FileSystem& fs, storage::HeldLog& log, const storage::Hole& hole);
 // Replaces the whole log by that of the leader or, without one, of a replica that is at least as long. It calls

@@ -55,7 +55,7 @@ bool ReplicaHealer::admit(const TopicPartition& partition, Uuid topic_id, const 
   const std::shared_ptr<storage::PartitionLog> log = held ? nullptr : context_.logs.find(partition);
   if (held) {
     const storage::ReplicaHealth health = held->health();
-    Entry& entry = enter(partition, topic_id, ReplicaCondition::repairing, health.cause);
+    Entry& entry = enter(partition, topic_id, ReplicaCondition::repairing, health);
     entry.was_stale = entry.was_stale || health.is_stale;
     keep_held(partition, entry, state);
     return false;
@@ -70,6 +70,8 @@ bool ReplicaHealer::admit(const TopicPartition& partition, Uuid topic_id, const 
   if (!integrity.is_watched()) watch(*log);
   if (is_starting_ && stopped_cleanly_ && is_last_resort(state, us_)) {
     integrity.report({.is_short = true, .cause = "its directory is older than this broker's last run"});
+  } else if (is_starting_ && !stopped_cleanly_ && !is_led_by_other(state, us_) && counts_as_complete(state, us_)) {
+    integrity.report({.is_short = true, .cause = "its broker has crashed", .is_unproven = true});
   }
   const storage::ReplicaHealth health = integrity.health();
   if (health.is_intact()) {
@@ -83,13 +85,14 @@ bool ReplicaHealer::admit(const TopicPartition& partition, Uuid topic_id, const 
   if (served && (health.needs_repair() || known == entries_.end())) {
     history = {.served_in_epoch = served->leadership().leader_epoch};
   }
+  history.has_caught_up = integrity.has_caught_up();
   const ShortVerdict verdict = decide_short_replica(state, us_, history);
   if (!health.needs_repair() && (verdict == ShortVerdict::cured || verdict == ShortVerdict::follow)) {
     return admit_short(*log, topic_id, state, history);
   }
-  Entry& entry = enter(partition, topic_id, ReplicaCondition::repairing, health.cause);
+  Entry& entry = enter(partition, topic_id, ReplicaCondition::repairing, health);
   entry.history = history;
-  entry.history.has_left_isr = false;
+  entry.history.has_left_isr = entry.history.has_caught_up = false;
   entry.was_stale = health.is_stale;
   table_.withdraw(partition);
   if (context_.logs.held_logs().hold(partition)) keep_held(partition, entry, state);
@@ -107,10 +110,11 @@ bool ReplicaHealer::admit_short(storage::PartitionLog& log, Uuid topic_id, const
   }
   if (decide_short_replica(state, us_, history) == ShortVerdict::cured) {
     // If the file stays, the replica counts as short once more after a restart.
-    integrity.clear_short(*context_.environment.fs, log.directory()).has_value();
+    const auto cure = [](storage::ReplicaHealth& health) { health.clear_short(); };
+    if (!integrity.save(*context_.environment.fs, log.directory(), cure)) integrity.update(cure);
     admit_intact(log, topic_id, state);
   } else {
-    Entry& entry = enter(log.partition(), topic_id, ReplicaCondition::catching_up, integrity.health().cause);
+    Entry& entry = enter(log.partition(), topic_id, ReplicaCondition::catching_up, integrity.health());
     entry.history = history;
     entry.history.has_left_isr = true;
   }
@@ -122,14 +126,14 @@ void ReplicaHealer::admit_intact(storage::PartitionLog& log, Uuid topic_id, cons
   const auto known = entries_.find(partition);
   const bool has_given_up = known != entries_.end() && known->second.condition == ReplicaCondition::disk_full;
   if (known != entries_.end() && !has_given_up) {
-    logger().info("{}: this replica is intact again", partition.to_string());
+    if (known->second.has_fault) logger().info("{}: this replica is intact again", partition.to_string());
     leave(partition);
   }
   if (!must_give_way(partition, state, has_given_up)) return leave(partition);
   if (!has_given_up && state.leader == us_) {
     logger().warn("{}: handing the leadership over, because the disk is full", partition.to_string());
   }
-  Entry& entry = enter(partition, topic_id, ReplicaCondition::disk_full, "the disk is full");
+  Entry& entry = enter(partition, topic_id, ReplicaCondition::disk_full, {.cause = "the disk is full"});
   // An idle follower rejoins the ISR. Writes would then wait for it until replica.lag.time.max.ms has passed.
   const bool has_failed_append = std::exchange(full_disks_.at(partition).has_failed_append, false);
   if (has_failed_append || state.leader == us_) report_again(partition, entry, state);
@@ -226,16 +230,18 @@ bool ReplicaHealer::accept_loss(const TopicPartition& partition) {
 // --- the list ---
 
 ReplicaHealer::Entry& ReplicaHealer::enter(const TopicPartition& partition, Uuid topic_id, ReplicaCondition condition,
-                                           const std::string& cause) {
+                                           const storage::ReplicaHealth& health) {
   const auto [found, is_new] = entries_.try_emplace(partition, Entry{.topic_id = topic_id, .condition = condition});
   Entry& entry = found->second;
-  if (!is_new && entry.condition == condition) return entry;
+  const bool is_first_fault = health.has_evidence() && !std::exchange(entry.has_fault, true);
+  if (!is_new && entry.condition == condition && !is_first_fault) return entry;
   entry.condition = condition;
   ++changes_;
-  board_.list(partition, {condition, context_.environment.clock->now(), cause});
+  board_.list(partition, {condition, context_.environment.clock->now(), health.cause}, is_first_fault);
   review_all_later();
-  if (condition == ReplicaCondition::repairing) {
-    logger().warn("{}: {}. This replica is closed until it is repaired from the others", partition.to_string(), cause);
+  if (condition == ReplicaCondition::repairing && health.has_evidence()) {
+    logger().warn("{}: {}. This replica is closed until it is repaired from the others", partition.to_string(),
+                  health.cause);
   }
   return entry;
 }

@@ -47,8 +47,8 @@ class ReplicaHealer {
   bool admit(const TopicPartition& partition, Uuid topic_id, const metadata::PartitionState& state);
   // Call it before the replica's log is removed. It waits for the step of a repair that is writing to the disk.
   void forget(const TopicPartition& partition);
-  // The first image has been applied.
-  void end_start() { is_starting_ = false; }
+  // Whether the logs that admit() gets were just loaded. That holds for the first image, and for logs that load late.
+  void set_starting(bool is_starting) { is_starting_ = is_starting; }
 
   // The replicas to report with the LOST directory.
   PartitionTable::Withheld lost() const;
@@ -65,6 +65,7 @@ class ReplicaHealer {
     Uuid topic_id;
     ReplicaCondition condition = ReplicaCondition::repairing;
     ShortHistory history;
+    bool has_fault = false;  // beyond a full disk, or the doubt that any crash raises
     bool was_stale = false;
     std::optional<MonotonicNs> reported_again_at;
   };
@@ -84,7 +85,8 @@ class ReplicaHealer {
   void admit_intact(storage::PartitionLog& log, Uuid topic_id, const metadata::PartitionState& state);
   bool must_give_way(const TopicPartition& partition, const metadata::PartitionState& state, bool has_given_up);
   void report_again(const TopicPartition& partition, Entry& entry, const metadata::PartitionState& state);
-  Entry& enter(const TopicPartition& partition, Uuid topic_id, ReplicaCondition condition, const std::string& cause);
+  Entry& enter(const TopicPartition& partition, Uuid topic_id, ReplicaCondition condition,
+               const storage::ReplicaHealth& health);
   void leave(const TopicPartition& partition);
   MonotonicNs now() const { return context_.environment.clock->monotonic(); }
   Logger& logger() const { return *context_.environment.logger; }

@@ -176,7 +176,16 @@ Result<void> LogReader::resume(LogRead& read, ReadMode mode) const {
       is_complete = entry.last_stable_offset >= search.end;
       return !is_complete;
     };
-    TRY(segment.visit_aborted_from(search.from, mode, std::cref(collect)));
+    const std::size_t collected = aborted.size();
+    Result<void> visited = segment.visit_aborted_from(search.from, mode, std::cref(collect));
+    if (visited) continue;
+    // The file has changed since it was verified.
+    const bool is_corrupt = visited.error().code == Errc::corrupt || visited.error().code == Errc::unsupported;
+    if (!is_corrupt || std::exchange(search.distrusted, &segment) == &segment) return visited;
+    aborted.resize(collected);
+    segment.distrust_txn_index();
+    read.unverified = &segment;
+    return {};
   }
   std::ranges::sort(aborted, {}, &AbortedTransaction::first_offset);
   return {};

@@ -41,6 +41,7 @@ struct LogRead {
     std::size_t next = 0;
     Offset from;
     Offset end;  // at or above the end of the range
+    const Segment* distrusted = nullptr;
   } search;
   std::size_t segment_index = 0;  // of the segment in search.list that holds the range
 };

@@ -31,11 +31,9 @@ Result<ReadResult> RepairingReader::read_replica(const ReadOptions& options, Loo
     ReadResult result = TRY(read_and_verify(options, trace, read));
     if (!needs_verification(options, result, read.skipped_to ? Offset{INT64_MAX} : integrity.fresh_from()))
       return result;
-    const SegmentList& list = *read.search.list;
     const std::optional<EpochEntry> latest = missing_files_.epochs().latest();
-    fault = TRY(verify_read(context_.fs(), options, read,
-                            sequence_rules(list, context_.config(), integrity.sparse_below(),
-                                           latest ? std::optional(latest->epoch) : std::nullopt)));
+    const SequenceRules rules = integrity.rules(latest ? std::optional(latest->epoch) : std::nullopt);
+    fault = TRY(verify_read(context_.fs(), options, read, rules));
     return result;
   };
   // A read takes no lock, so a truncation can make it look wrong once.

@@ -228,7 +228,7 @@ Result<std::optional<RegisteredLog>> LogLoadScheduler::open_unless_stray(Pending
 }
 
 Result<RegisteredLog> LogLoadScheduler::open_replica(PendingLog& pending, OpenOptions options) {
-  const ReplicaHealth health = TRY(read_replica_health(*env_.fs, pending.path()));
+  ReplicaHealth health = TRY(read_replica_health(*env_.fs, pending.path()));
   if (!health.is_intact()) {
     // The log may have been held, and a repair may have been under way.
     TRY(finish_splice(*env_.fs, pending.path()));
@@ -237,14 +237,17 @@ Result<RegisteredLog> LogLoadScheduler::open_replica(PendingLog& pending, OpenOp
   const std::optional<LeaderEpoch> epoch = callbacks_.replicated_epoch(pending.partition);
   if (!epoch) {
     RegisteredLog entry = TRY(open_pending_log(env_, pending, options));
-    entry.log->integrity().set_health({.sparse_below = health.sparse_below});
+    health.add({.compacted_below = deps_.held->cleaned_below(pending)});
+    health.clear_faults();
+    entry.log->integrity().set_health(health);
     return entry;
   }
   LoadGuard guard(*env_.fs, pending.path(), {*epoch, deps_.held->cleaned_below(pending)},
                   options.config.cleanup_compact, health);
   options.guard = &guard;
-  Result<RegisteredLog> entry =
-      health.needs_repair() ? Error{Errc::corrupt, health.cause} : open_pending_log(env_, pending, options);
+  TRY(guard.check_clean_segments());
+  Result<RegisteredLog> entry = guard.health().needs_repair() ? Error{Errc::corrupt, guard.health().cause}
+                                                              : open_pending_log(env_, pending, options);
   if (entry) {
     entry->log->integrity().set_health(guard.health());
     deps_.held->on_opened(*entry);

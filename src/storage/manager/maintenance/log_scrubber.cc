@@ -34,8 +34,13 @@ void LogScrubber::start(DurationMs delay) {
 }
 
 ScrubStatus LogScrubber::status() const {
-  const MutexLock lock(mu_);
-  return status_;
+  ScrubStatus status;
+  {
+    const MutexLock lock(mu_);
+    status = status_;
+  }
+  std::erase_if(status.corrupt_logs, [&](const auto& entry) { return registry_.find(entry.first) == nullptr; });
+  return status;
 }
 
 void LogScrubber::step() {

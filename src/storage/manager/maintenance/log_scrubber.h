@@ -1,7 +1,7 @@
 // Reads all closed segments in the background, to find corruption while another copy of the records still exists.
 //
 // A pass takes the logs in the order of their names, and compares each segment's batches with their checksums and with
-// its offset and time indexes. It reads past the page cache. The position is saved in the first log directory, so a
+// its indexes. It reads past the page cache. The position is saved in the first log directory, so a
 // pass goes on after a restart. Between two passes the scrubber rests ten times as long as the last one took.
 //
 // A wrong index is rebuilt. Corrupt records are reported to a watched log, which has them repaired; for any other log
