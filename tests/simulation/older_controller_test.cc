@@ -42,7 +42,8 @@ Files files_of(io::FileSystem& disk, const io::Path& directory = "/data") {
 
 class OlderController : public testing::Test {
  protected:
-  OlderController() : orders_(cluster_.create_topic("orders", {{1, 2, 3}}, kMinIsr2)) {}
+  explicit OlderController(const TopicConfigs& configs = kMinIsr2)
+      : orders_(cluster_.create_topic("orders", {{1, 2, 3}}, configs)) {}
 
   void back_up() { backup_ = files_of(cluster_.machine(kControllerId).disk()); }
   void stop_all() {
@@ -244,7 +245,12 @@ TEST_F(OlderController, OnceAcceptedReplicatesAgainWhenTheLeaderEpochHasCaughtUp
   for (const int node : {2, 3}) EXPECT_TRUE(cluster_.log_bytes(node, orders_) == cluster_.log_bytes(1, orders_));
 }
 
-TEST_F(OlderController, BatchesWithALowerLeaderEpochAreNotTakenForCorrupt) {
+class WritesUnderAnOlderController : public OlderController {
+ protected:
+  WritesUnderAnOlderController() : OlderController({{"min.insync.replicas", "1"}}) {}
+};
+
+TEST_F(WritesUnderAnOlderController, BatchesWithALowerLeaderEpochAreNotTakenForCorrupt) {
   back_up();
   raise_leader_epoch();
   stop_all();
@@ -252,7 +258,9 @@ TEST_F(OlderController, BatchesWithALowerLeaderEpochAreNotTakenForCorrupt) {
   restore(backup_);
   accept_on_all_brokers();
   start_all();
-  for (const char* value : {"low", "lower"}) cluster_.produce(orders_, {value}, Acks::leader);
+  cluster_.produce(orders_, {"low"}, Acks::leader);
+  cluster_.wait_until([&] { return cluster_.isr(orders_).size() == 1; });
+  cluster_.produce(orders_, {"lower"});
   cluster_.run_for({5'000});
   cluster_.fetch(cluster_.leader(orders_), orders_);
   cluster_.run_for({5'000});

@@ -137,14 +137,18 @@ TEST_F(RepairTest, ALastLeaderThatHasLostItsEndWithoutATraceCopiesIt) {
 
 TEST_F(RepairTest, ALastLeaderThatWasOnlyKilledDoesNotWaitLongForTheOthers) {
   kill_all();
+  // The controller elects nobody while a member of the ELR may still return with a clean shutdown.
+  const int second = cluster_.state(orders_).eligible_leader_replicas.front().value;
   cluster_.start(1);
-  cluster_.run_for({8'000});
+  cluster_.run_for({30'000});
+  cluster_.start(second);
+  cluster_.run_for({7'000});
   EXPECT_EQ(cluster_.leader(orders_), kNoLeader);
   cluster_.run_for({4'000});
   EXPECT_EQ(cluster_.leader(orders_), 1);
   EXPECT_EQ(repairs(1).faults + repairs(1).repairs + repairs(1).losses, 0u);
   EXPECT_EQ(cluster_.journal().count("broker1 ERROR") + cluster_.journal().count("broker1 WARN orders-0"), 0u);
-  for (const int node : {2, 3}) cluster_.start(node);
+  cluster_.start(5 - second);
   expect_healed();
 }
 
@@ -386,6 +390,20 @@ class ProducerRepairTest : public DiskFaultTest {
         .partition_responses.at(0);
   }
 };
+
+TEST_F(ProducerRepairTest, TheProducerStateIsNotRebuiltAcrossAnotherHole) {
+  write(11);
+  ASSERT_EQ(send("v11", 77, 0).base_offset, 11);
+  written_.emplace_back("v11");
+  write(6);
+  stop_all();
+  remove_segment(1, 0);
+  open(1, file(10))->truncate({kBatchBytes}).value();
+  start_all();
+  wait_until_healed();
+  elect_preferred();
+  EXPECT_EQ(send("v11", 77, 0).base_offset, 11);
+}
 
 TEST_F(ProducerRepairTest, AProducerWhoseOnlyBatchWasRepairedIsStillKnown) {
   write(6);

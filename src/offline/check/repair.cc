@@ -482,7 +482,8 @@ class Repair {
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
     if (place.membership.has_other_replicas(partition)) {
       const storage::ReplicaHealth faults =
-          find_replica_faults(fs_, directory, partition, plan.check, replica_checkpoints_, health);
+          find_replica_faults(fs_, directory, partition, plan.check, replica_checkpoints_, health,
+                              place.membership.leader_epoch(partition));
       if (faults.is_intact() && health.is_intact() && plan.is_needed() && TRY(was_only_killed(place, plan))) return {};
       progress.clear();
       if (!options_.has("accept-loss") && TRY(leave_to_broker(plan, faults, health))) {

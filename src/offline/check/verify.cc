@@ -54,6 +54,7 @@ struct VerifyTask {
   std::shared_ptr<const Checkpoints> checkpoints = nullptr;  // of its log directory
   bool has_other_replicas = false;
   storage::ReplicaHealth health = {};
+  std::optional<LeaderEpoch> leader_epoch = std::nullopt;
 };
 
 struct VerifyOutcome {
@@ -184,6 +185,7 @@ class Verify {
       if (!name) continue;
       const Membership& membership = memberships.at(io::Path(io::parent_of(task.directory)));
       task.has_other_replicas = membership.has_other_replicas(name->partition);
+      task.leader_epoch = membership.leader_epoch(name->partition);
       const auto health = storage::read_replica_health(session_.files, task.directory);
       if (!health) fail(task.directory, health.error());
       if (health) task.health = *health;
@@ -206,7 +208,7 @@ class Verify {
     if (!name || (!task.only_file.empty() && task.only_file != storage::kReplicaHealthFile)) return;
     if (task.has_other_replicas && !has_record_findings && !task.context.is_in_use && task.health.is_intact()) {
       const storage::ReplicaHealth faults = find_replica_faults(session_.files, task.directory, name->partition, check,
-                                                                *task.checkpoints, task.health);
+                                                                *task.checkpoints, task.health, task.leader_epoch);
       if (!faults.is_intact()) {
         found_in_replica(
             io::Path(io::parent_of(task.directory)),

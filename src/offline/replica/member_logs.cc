@@ -48,8 +48,13 @@ Result<void> MemberLogs::require_intact(const PartitionOnDisk& partition) {
       context.gapless_from = std::max(checkpoints.cleaned_to(partition.partition), health.sparse_below);
     }
     const storage::PartitionCheck check = TRY(storage::check_partition(fs, partition.directory, context));
-    health = find_replica_faults(fs, partition.directory, partition.partition, check, checkpoints, health);
-    if (health.is_intact()) return {};
+    health = find_replica_faults(fs, partition.directory, partition.partition, check, checkpoints, health,
+                                 is_replicated ? membership_->leader_epoch(partition.partition) : std::nullopt);
+    if (health.is_intact()) {
+      if (!is_replicated || std::ranges::none_of(check.findings, concerns_records)) return {};
+      // Opening the log cuts a torn tail. The broker must still learn of it, because it may have been a committed batch.
+      return storage::add_replica_faults(fs, partition.directory, {.is_short = true, .cause = "its tail was torn"});
+    }
     if (!is_replicated) {
       return Error{Errc::corrupt, fmt::format("skipped: {}. Run `cordwood repair` first", health.cause)};
     }

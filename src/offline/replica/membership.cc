@@ -76,6 +76,11 @@ bool Membership::has_other_replicas(const TopicPartition& partition) const {
   return state == nullptr || state->replicas != std::vector{node_id};
 }
 
+std::optional<LeaderEpoch> Membership::leader_epoch(const TopicPartition& partition) const {
+  const broker::metadata::PartitionState* state = image ? image->partition(partition) : nullptr;
+  return state != nullptr ? std::optional(LeaderEpoch{state->leader_epoch}) : std::nullopt;
+}
+
 std::map<io::Path, Membership> memberships_of(io::FileSystem& fs, std::span<const io::Path> directories,
                                               const broker::Config& settings) {
   std::vector<io::Path> distinct;

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -35,6 +36,7 @@ struct Membership {
   bool is_member() const { return role == NodeRole::member; }
   // On a member, this is also true for a partition that its copy of the metadata does not know.
   bool has_other_replicas(const TopicPartition& partition) const;
+  std::optional<LeaderEpoch> leader_epoch(const TopicPartition& partition) const;
 };
 
 // Returns an entry for each of `directories`, which may belong to several nodes and may repeat.

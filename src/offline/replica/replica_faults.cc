@@ -129,13 +129,21 @@ bool concerns_records(const storage::CheckFinding& finding) {
 
 storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& directory,
                                            const TopicPartition& partition, const storage::PartitionCheck& check,
-                                           const Checkpoints& checkpoints, const storage::ReplicaHealth& known) {
+                                           const Checkpoints& checkpoints, const storage::ReplicaHealth& known,
+                                           std::optional<LeaderEpoch> leader_epoch) {
   // The check reports an unreadable file.
   const auto epochs = storage::read_epoch_checkpoint(fs, io::join(directory, storage::kLeaderEpochCheckpoint));
   std::optional<Offset> first_epoch_start;
   if (epochs && !epochs->empty()) first_epoch_start = epochs->front().start_offset;
   storage::ReplicaHealth faults = FaultSearch(partition, check, checkpoints, known.sparse_below).run(first_epoch_start);
   faults.add(storage::find_lost_clean_segments(fs, directory, known.clean_segments, checkpoints.cleaned_to(partition)));
+  // After a crash, a recovery would put this epoch into the file, and the broker would then believe it.
+  if (leader_epoch && epochs && !epochs->empty()) leader_epoch = std::max(*leader_epoch, epochs->back().epoch);
+  for (const storage::EpochEntry& entry : check.epochs) {
+    if (!leader_epoch || entry.epoch <= *leader_epoch || entry.start_offset < known.unordered_below) continue;
+    faults.add({.suspect_offsets = {entry.start_offset},
+                .cause = fmt::format("offset {} has the impossible leader epoch {}", entry.start_offset, entry.epoch)});
+  }
   return faults;
 }
 

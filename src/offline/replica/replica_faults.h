@@ -18,10 +18,12 @@ namespace cordwood::offline {
 bool concerns_records(const storage::CheckFinding& finding);
 
 // Returns one suspect offset for each corrupt segment and each gap, and whether the log is short. The result is intact
-// for a torn tail that a crash has left beyond every checkpoint. `known` is the content of the health file.
+// for a torn tail that a crash has left beyond every checkpoint. `known` is the content of the health file,
+// and `leader_epoch` is from the broker's copy of the metadata.
 storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& directory,
                                            const TopicPartition& partition, const storage::PartitionCheck& check,
-                                           const Checkpoints& checkpoints, const storage::ReplicaHealth& known);
+                                           const Checkpoints& checkpoints, const storage::ReplicaHealth& known,
+                                           std::optional<LeaderEpoch> leader_epoch);
 
 // Returns what is wrong with a replica that is not intact, such as "the segment with offset 7 may be corrupt or
 // missing".

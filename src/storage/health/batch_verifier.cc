@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 
 #include "record/walk.h"
 #include "storage/segment/forward_reader.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
 namespace {
@@ -72,6 +74,16 @@ std::optional<BatchFault> BatchVerifier::finish() const {
 std::optional<BatchFault> BatchVerifier::check_gap(Offset gap_end) const {
   if (gap_end <= next_offset_ || gap_end <= rules_.sparse_below) return std::nullopt;
   return BatchFault{next_offset_, fmt::format("offsets {} to {} are missing", next_offset_, gap_end.value - 1)};
+}
+
+Result<std::optional<BatchFault>> verify_segment(const Segment& segment, Offset end_offset, SequenceRules rules) {
+  const std::shared_ptr<io::File> file = TRY(segment.file());
+  BatchVerifier verifier(rules, segment.base_offset(), end_offset);
+  FilePosition position{0};
+  Result<std::optional<BatchFault>> fault = verifier.verify(*file, position, segment.valid_end(), segment.valid_end());
+  if (fault) return *fault ? fault : verifier.finish();
+  if (is_shortage(fault.error())) return fault;
+  return std::optional(BatchFault{segment.base_offset(), fault.error().message()});
 }
 
 }  // namespace cordwood::storage

@@ -16,6 +16,7 @@
 #include "base/types.h"
 #include "storage/health/replica_health.h"
 #include "storage/segment/batch_scan.h"
+#include "storage/segment/segment.h"
 
 namespace cordwood::storage {
 
@@ -66,5 +67,9 @@ class BatchVerifier {
   std::int32_t epoch_ = -1;
   bool is_first_ = true;
 };
+
+// Verifies a whole segment that should end at `end_offset`. A block that cannot be read is a fault.
+// Errors: not_found; io if the process is out of descriptors or memory.
+Result<std::optional<BatchFault>> verify_segment(const Segment& segment, Offset end_offset, SequenceRules rules);
 
 }  // namespace cordwood::storage

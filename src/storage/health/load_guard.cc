@@ -21,10 +21,12 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
   std::set<Offset> segments;
   std::set<Offset> changing;  // segments that were being deleted or swapped
   std::map<Offset, std::string> indexes;
+  bool is_swapping = false;
   for (const io::DirectoryEntry& entry : entries) {
     const SegmentFileName name = parse_segment_file_name(entry.name);
     if (!name.offset || name.kind == SegmentFileKind::snapshot) continue;
     if (name.state != SegmentFileState::current) changing.insert(*name.offset);
+    is_swapping = is_swapping || name.state == SegmentFileState::swap;
     const bool is_in_log = name.state == SegmentFileState::current || name.state == SegmentFileState::swap;
     if (name.kind == SegmentFileKind::log && is_in_log) segments.insert(*name.offset);
     if (name.kind == SegmentFileKind::offset_index || name.kind == SegmentFileKind::time_index) {
@@ -32,11 +34,14 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
     }
   }
   if (segments.empty()) return note_short(Offset{0}, "its directory has no segment");
+  // Compaction leaves deleted files under the names of segments that are still in the log.
+  if (is_compacted_ && !is_swapping) changing.clear();
 
   // Retention moves the start of the first epoch along with the log start.
   const Offset start = std::max(log_start_checkpoint, first_epoch_start.value_or(*segments.begin()));
   const bool was_being_deleted = !changing.empty() && *changing.begin() < *segments.begin();
-  if (start < *segments.begin() && health_.sparse_below < *segments.begin() && !was_being_deleted) {
+  const bool is_accepted = !is_compacted_ && health_.sparse_below >= *segments.begin();
+  if (start < *segments.begin() && !is_accepted && !was_being_deleted) {
     return suspect(start, fmt::format("the segment that held offset {} is missing", start));
   }
   // The cleaner rewrites whole segments, but its checkpoint may lie inside one.
@@ -56,11 +61,9 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
   return {};
 }
 
-SequenceRules LoadGuard::rules(bool is_last_segment) const {
-  SequenceRules rules = SequenceRules::of(health_, facts_.leader_epoch.value);
-  // Kafka may have copied a compacted range to this replica. A read finds any gap that is not explained.
-  if (is_compacted_ && !is_last_segment) rules.sparse_below = Offset{INT64_MAX};
-  return rules;
+Result<void> LoadGuard::check_replayed(const Segment& segment, Offset end_offset) {
+  std::optional<BatchFault> fault = TRY(verify_segment(segment, end_offset, rules()));
+  return fault ? suspect(fault->suspect, std::move(fault->cause)) : Result<void>();
 }
 
 Result<void> LoadGuard::check_gap(Offset from, Offset to) {
@@ -83,6 +86,11 @@ Result<void> LoadGuard::save(const ReplicaHealth& faults) {
   is_saved_ = written.has_value();
   // A broker must start on a full disk. The checkpoints, which hold most of the evidence, cannot change there either.
   return is_saved_ || written.error().code != Errc::no_space ? written : Result<void>();
+}
+
+ReplayCheck replay_check(LoadGuard* guard) {
+  if (guard == nullptr) return {};
+  return [guard](const Segment& segment, Offset end_offset) { return guard->check_replayed(segment, end_offset); };
 }
 
 }  // namespace cordwood::storage

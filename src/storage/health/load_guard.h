@@ -17,6 +17,7 @@
 #include "io/file_system.h"
 #include "storage/health/batch_verifier.h"
 #include "storage/health/replica_health.h"
+#include "storage/producer/producer_snapshots.h"
 
 namespace cordwood::storage {
 
@@ -60,7 +61,9 @@ class LoadGuard {
   Result<void> check_files(const std::vector<io::DirectoryEntry>& entries, Offset log_start_checkpoint,
                            std::optional<Offset> first_epoch_start);
   // For the batches of a segment that is being recovered.
-  SequenceRules rules(bool is_last_segment) const;
+  SequenceRules rules() const { return SequenceRules::of(health_, facts_.leader_epoch.value); }
+  // For a segment from which the producer state is rebuilt. A lost batch would be written twice, or rejected.
+  Result<void> check_replayed(const Segment& segment, Offset end_offset);
   // Between a recovered segment and the next one.
   Result<void> check_gap(Offset from, Offset to);
 
@@ -82,5 +85,8 @@ class LoadGuard {
   std::optional<LeaderEpoch> complete_epoch_;
   bool is_saved_ = true;
 };
+
+// Empty without a guard.
+ReplayCheck replay_check(LoadGuard* guard);
 
 }  // namespace cordwood::storage

@@ -54,7 +54,7 @@ class SurveyBuilder {
     return std::move(survey_);
   }
 
-  // Gaps between two batches that touch each other. No disk fault leaves more than two of them.
+  // Unexplained gaps between two batches that touch each other. No disk fault leaves more than two of them.
   int clean_gaps() const { return clean_gaps_; }
 
  private:
@@ -87,10 +87,15 @@ class SurveyBuilder {
       const bool epochs_clash =
           batch.magic == 2 && has_possible_epoch(*following) && !rules_.allows_epoch(*following, batch.leader_epoch);
       contradicts_next_ = offsets_clash || epochs_clash;
-      if (following->position == batch.end() && following->base_offset > next(batch.last_offset)) ++clean_gaps_;
+      if (following->position == batch.end() && following->base_offset > next(batch.last_offset) &&
+          following->base_offset > rules_.sparse_below) {
+        ++clean_gaps_;
+      }
     }
-    if (is_possible && !is_contradicted && !contradicts_next_ &&
-        (continues || may_follow_gap || successor == next(batch.last_offset) || stands_alone(batch, following))) {
+    // The corrupt bytes before it held at least one offset, so the fault has probably zeroed this one.
+    const bool leaves_no_room = continues && batch.magic == 2 && batch.position > hole_.start;
+    const bool fits = !leaves_no_room && (continues || may_follow_gap || stands_alone(batch, following));
+    if (is_possible && !is_contradicted && !contradicts_next_ && (fits || successor == next(batch.last_offset))) {
       return trust(batch);
     }
     const std::optional<Offset> expected = batch.position == hole_.start ? survey_.end_offset : hole_.whole_until;

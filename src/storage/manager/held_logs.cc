@@ -166,7 +166,7 @@ Result<void> HeldLogs::open(HeldLog& held, const LogConfig& config, std::optiona
     return Error{Errc::closed, fmt::format("{} is offline", held.directory())};
   }
   const HeldLog::Checkpoints now = held.checkpoints();
-  const bool has_kept_its_place = now.log_start == old->log_start.value_or(Offset{0}) &&
+  const bool has_kept_its_place = now.log_start == old->log_start.value_or(Offset{0}) && now.high_watermark >= old->high_watermark &&
                                   entry->log->log_end_offset() >= std::max(old->recovery_point, old->high_watermark);
   // The log may be shorter than its old entries say. On a full disk, the next start takes it for short again.
   if (!has_kept_its_place) parts_.checkpoints.checkpoint(entry->directory, CheckpointFiles::all).has_value();

@@ -211,6 +211,12 @@ Result<void> advance_producer_state(ProducerState& state, const SegmentList& seg
 
 Result<void> rebuild_producer_state(ProducerState& state, ProducerSnapshots& snapshots, const SegmentList& segments,
                                     Offset log_start, Offset end, TimestampMs now, Reload reload) {
+  return rebuild_producer_state(state, snapshots, segments, log_start, end, now, reload, {});
+}
+
+Result<void> rebuild_producer_state(ProducerState& state, ProducerSnapshots& snapshots, const SegmentList& segments,
+                                    Offset log_start, Offset end, TimestampMs now, Reload reload,
+                                    const ReplayCheck& check) {
   std::vector<Offset> snapshot_bases;  // of the last two segments
   for (std::size_t i = segments.size() < 2 ? 0 : segments.size() - 2; i < segments.size(); ++i) {
     snapshot_bases.push_back(segments[i]->base_offset());
@@ -235,6 +241,7 @@ Result<void> rebuild_producer_state(ProducerState& state, ProducerSnapshots& sna
     for (std::size_t i = first == segments.size() ? 0 : first; i < segments.size(); ++i) {
       const Segment& segment = *segments[i];
       if (segment.base_offset() >= end) break;
+      if (check) TRY(check(segment, i + 1 < segments.size() ? segments[i + 1]->base_offset() : end));
       const Offset from = std::max({segment.base_offset(), state.map_end_offset(), log_start});
       state.set_map_end_offset(from);
       if (std::ranges::find(snapshot_bases, segment.base_offset()) != snapshot_bases.end()) {

@@ -86,5 +86,10 @@ enum class Reload { after_clean_stop, replay };
 // without any snapshot Kafka takes the log to have no producers (its upgrade path); here the batches are asked first.
 Result<void> rebuild_producer_state(ProducerState& state, ProducerSnapshots& snapshots, const SegmentList& segments,
                                     Offset log_start, Offset end, TimestampMs now, Reload reload);
+// The same, but `check` gets each segment and its end offset before the segment is replayed, and may fail the call.
+using ReplayCheck = std::function<Result<void>(const Segment&, Offset)>;
+Result<void> rebuild_producer_state(ProducerState& state, ProducerSnapshots& snapshots, const SegmentList& segments,
+                                    Offset log_start, Offset end, TimestampMs now, Reload reload,
+                                    const ReplayCheck& check);
 
 }  // namespace cordwood::storage

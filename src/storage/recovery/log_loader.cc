@@ -391,6 +391,11 @@ class Loader {
               .finding = RecoveryFinding::missing,
               .action = RecoveryAction::rebuilt});
         TRY(recover(log, *segment, {}));
+        if (const auto following = inventory.logs.upper_bound(base);
+            options_.guard != nullptr && following != inventory.logs.end()) {
+          const Offset end = TRY(segment->find_end()).next_offset;
+          TRY(check_gap(end, following->first));
+        }
       }
       log.segments.push_back(std::move(segment));
     }
@@ -445,9 +450,9 @@ class Loader {
       if (cut == ByteCount{0} && i + 1 < log.segments.size()) {
         const Offset end = TRY(log.segments[i]->find_end()).next_offset;
         const Offset next_base = log.segments[i + 1]->base_offset();
-        if (end >= options_.recovery_point_checkpoint && end < next_base) {
-          TRY(check_gap(end, next_base));
-          if (!report_.unflushed_gap) report_.unflushed_gap = end;
+        TRY(check_gap(end, next_base));
+        if (end >= options_.recovery_point_checkpoint && end < next_base && !report_.unflushed_gap) {
+          report_.unflushed_gap = end;
         }
       }
       if (cut == ByteCount{0}) continue;
@@ -536,7 +541,8 @@ class Loader {
     log.producers = ProducerState(options_.producer.expiration_ms);
     log.snapshots.start_over();
     TRY(rebuild_producer_state(log.producers, log.snapshots, log.segments, log.log_start, log.log_end,
-                               environment_.clock->now(), clean() ? Reload::after_clean_stop : Reload::replay));
+                               environment_.clock->now(), clean() ? Reload::after_clean_stop : Reload::replay,
+                               replay_check(options_.guard)));
     for (RecoveryVerdict& verdict : log.snapshots.take_verdicts()) report_.verdicts.push_back(std::move(verdict));
     return {};
   }

@@ -54,8 +54,7 @@ class SegmentRecovery {
 
   Result<ByteCount> run(const SegmentList& segments) {
     if (const LoadGuard* guard = context_.options.guard) {
-      const bool is_last = !segments.empty() && segments.back().get() == &segment_;
-      verifier_.emplace(guard->rules(is_last), segment_.base_offset(), Offset{INT64_MAX});
+      verifier_.emplace(guard->rules(), segment_.base_offset(), Offset{INT64_MAX});
     }
     context_.snapshots.start_over();
     spare_newest_snapshot();
@@ -116,7 +115,8 @@ class SegmentRecovery {
     const Offset base = segment_.base_offset();
     const TimestampMs now = context_.environment.clock->now();
     if (segments.empty() || segments.front().get() != &segment_) {
-      return rebuild_producer_state(state_, context_.snapshots, segments, log_start, base, now, Reload::replay);
+      return rebuild_producer_state(state_, context_.snapshots, segments, log_start, base, now, Reload::replay,
+                                    replay_check(context_.options.guard));
     }
     // Nothing precedes the first segment, and the load would delete a new snapshot at its base again.
     TRY(context_.snapshots.truncate_and_reload(state_, log_start, base, now));

@@ -187,7 +187,8 @@ std::optional<Hole> HeldLog::missing_start() {
   const Offset from = std::max(*state.suspect_offsets.begin(), checkpoints().log_start);
   const Offset first_base = *segments_->begin();
   if (from >= first_base) return std::nullopt;
-  if (first_base <= state.sparse_below && lone_indexes(fs_, directory_, from, first_base).empty()) return std::nullopt;
+  const bool is_accepted = !config_.cleanup_compact && first_base <= state.sparse_below;
+  if (is_accepted && lone_indexes(fs_, directory_, from, first_base).empty()) return std::nullopt;
   return Hole{.segment = from, .from = from, .to = first_base};
 }
 
@@ -352,6 +353,7 @@ Result<void> HeldLog::commit(const Change& change) {
     TRY(staged_->splice.copy(*old.file, hole->end, FilePosition{old.size.value}));
     replaced.insert(hole->segment);
   }
+  if (replaces_all) TRY(forget_lost_high_watermark());
   if (!change.is_identical) forget_cleaning_from_(replaces_all ? Offset{0} : from);
   if (change.is_short) TRY(update_health([](ReplicaHealth& health) { health.is_short = true; }));
   if (staged_->hole) TRY(forget_impossible_epochs(fs_, directory_, *staged_->hole));
@@ -374,6 +376,17 @@ Result<void> HeldLog::commit(const Change& change) {
   });
 }
 
+// Beyond the end of the old log, the new one may have other records than those that were committed.
+Result<void> HeldLog::forget_lost_high_watermark() {
+  const Offset end = TRY(find_tip()).end;
+  const Offset high_watermark = checkpoints().high_watermark;
+  if (high_watermark <= end) return {};
+  TRY(update_health([&](ReplicaHealth& health) { health.add({.is_short = true, .committed_end = high_watermark}); }));
+  const MutexLock lock(mu_);
+  checkpoints_.high_watermark = end;
+  return {};
+}
+
 // The producer snapshots above `outdated_from` describe records that are gone. So does the whole epoch file if it is 0.
 Result<void> HeldLog::install(std::set<Offset> replaced, std::optional<Offset> outdated_from) {
   std::vector<std::string> outdated;
@@ -387,9 +400,10 @@ Result<void> HeldLog::install(std::set<Offset> replaced, std::optional<Offset> o
     const MutexLock lock(mu_);
     checkpoints_.recovery_point = std::min(checkpoints_.recovery_point, staged_->from);
   }
+  const bool begins_log = !segments_->empty() && staged_->from < *segments_->begin();
   own_max_epoch_.reset();
   segments_.reset();
-  return std::exchange(staged_, std::nullopt)->splice.commit(std::move(replaced), std::move(outdated));
+  return std::exchange(staged_, std::nullopt)->splice.commit(std::move(replaced), std::move(outdated), begins_log);
 }
 
 Result<void> HeldLog::discard() {
@@ -418,10 +432,16 @@ Result<void> HeldLog::cut(const Hole& hole) {
 Result<void> HeldLog::accept_epochs(const Hole& hole) {
   const MutexLock lock(files_mu_);
   TRY(prepare());
-  // The later segments may have the same epochs.
-  const Offset end = std::max(hole.whole_until.value_or(Offset{0}), segments_->empty() ? Offset{0} : *segments_->rbegin());
+  // The later segments may have the same epochs, and the next batch a lower one.
+  const Offset end = next(std::max(hole.whole_until.value_or(hole.from), *segments_->rbegin()));
   surveys_.clear();
   return update_health([&](ReplicaHealth& health) { health.unordered_below = std::max(health.unordered_below, end); });
+}
+
+void HeldLog::add_faults(const ReplicaHealth& faults) {
+  const MutexLock lock(mu_);
+  health_.add(faults);
+  is_health_saved_ = false;
 }
 
 void HeldLog::advance_log_start(Offset offset) {

@@ -109,6 +109,8 @@ class HeldLog {
   // Trusts the batches of a hole that has `whole_until`.
   Result<void> accept_epochs(const Hole& hole);
 
+  // They are saved with the next change. No other thread may be changing the log.
+  void add_faults(const ReplicaHealth& faults);
   void advance_log_start(Offset offset);
   // Declares the replica complete as it is.
   Result<void> clear_short();
@@ -131,6 +133,7 @@ class HeldLog {
   Result<std::int32_t> first_epoch_from(Offset base) REQUIRES(files_mu_);
   std::optional<Hole> missing_start() REQUIRES(files_mu_);
   Result<LogTip> find_tip() REQUIRES(files_mu_);
+  Result<void> forget_lost_high_watermark() REQUIRES(files_mu_);
   Result<void> install(std::set<Offset> replaced, std::optional<Offset> outdated_from) REQUIRES(files_mu_);
   Result<void> remove_indexes_without_segment() REQUIRES(files_mu_);
   Result<void> update_health(const std::function<void(ReplicaHealth&)>& change) REQUIRES(files_mu_);

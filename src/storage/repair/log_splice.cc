@@ -74,9 +74,9 @@ Result<void> LogSplice::append(std::span<const BatchToAppend> batches) {
   return {};
 }
 
-Result<void> LogSplice::commit(std::set<Offset> replaced, std::vector<std::string> other_files) {
+Result<void> LogSplice::commit(std::set<Offset> replaced, std::vector<std::string> other_files, bool begins_log) {
   // An empty segment keeps the log's start and end in place.
-  if (!file_ && !replaced.empty()) TRY(write({}));
+  if (!file_ && (!replaced.empty() || begins_log)) TRY(write({}));
   if (file_) TRY(std::exchange(file_, nullptr)->sync());
   replaced.insert(written_.begin(), written_.end());
   for (const Offset base : replaced) {

@@ -32,7 +32,8 @@ class LogSplice {
   // Starts a new segment whenever the present one is full.
   Result<void> append(std::span<const BatchToAppend> batches);
   // Deletes the segments with the base offsets in `replaced`, and `other_files`, and moves the new segments in.
-  Result<void> commit(std::set<Offset> replaced, std::vector<std::string> other_files);
+  // `begins_log` says that no old segment precedes them.
+  Result<void> commit(std::set<Offset> replaced, std::vector<std::string> other_files, bool begins_log);
 
  private:
   LogSplice(io::FileSystem& fs, io::Path directory, Offset base, ByteCount segment_bytes)

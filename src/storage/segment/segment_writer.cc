@@ -57,8 +57,10 @@ Result<TimestampMs> SegmentWriter::rolling_timestamp() {
   if (files_.size() == ByteCount{0}) return kNoTimestamp;
   const std::shared_ptr<io::File> log = TRY(files_.log_file());
   BatchScan scan(*log, FilePosition{0}, files_.end());
-  const std::optional<BatchInfo> first = TRY(scan.next());
-  set_rolling_timestamp(first ? first->max_timestamp : kNoTimestamp);
+  const Result<std::optional<BatchInfo>> first = scan.next();
+  // A corrupt batch must not fail the append, which would take the whole directory offline. A read reports it.
+  if (!first && first.error().code != Errc::corrupt && first.error().code != Errc::unsupported) return first.error();
+  set_rolling_timestamp(first && *first ? (*first)->max_timestamp : kNoTimestamp);
   return rolling_timestamp_;
 }
 

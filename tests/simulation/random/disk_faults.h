@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "cli/command.h"
+#include "command/command.h"
 #include "io/memory_file_system.h"
 #include "replica_files.h"
 #include "world.h"

@@ -22,13 +22,24 @@ using storage::Hole;
 // A Kafka broker does not say where its corrupt range ends, so it is asked offset by offset, up to this many times.
 constexpr int kMaxFruitlessGaps = 1000;
 
+// After a crash, the file may lack the latest epochs. It would then assign their offsets to an earlier one.
+std::vector<storage::EpochEntry> epochs_if_complete(storage::HeldLog& log, const Hole& hole) {
+  std::vector<storage::EpochEntry> epochs = log.epochs();
+  const bool knows_next_batch =
+      hole.epoch_after == INT32_MAX || std::ranges::any_of(epochs, [&](const storage::EpochEntry& entry) {
+        return entry.epoch.value == hole.epoch_after && entry.start_offset <= hole.to;
+      });
+  if (!knows_next_batch) epochs.clear();
+  return epochs;
+}
+
 class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
  public:
   HoleFiller(RepairStep step, const Hole& hole)
       : step_(std::move(step)),
         hole_(hole),
         checkpoints_(step_.log->checkpoints()),
-        epochs_(step_.log->epochs()),
+        epochs_(epochs_if_complete(*step_.log, hole)),
         to_(*hole.to) {}
 
   // In a compacted log, a peer's range may have a value that we removed along with its tombstone, or lack a tombstone
@@ -124,7 +135,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     if (cursor_ >= to_) return commit(false);
     if (index == 0) {
       next_ = Offset{INT64_MAX};
-      is_gap_compacted_ = false;
+      is_gap_compacted_ = has_other_batch_ = false;
     }
     if (index == step_.peers.replicas.size()) return pass_gap();
     copy_from(index, range_for(step_.peers.replicas[index]), [this, index](const CopiedRange& copied) {
@@ -133,6 +144,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
         note(index, copied);
         return fill_from(0);
       }
+      has_other_batch_ = has_other_batch_ || copied.has_other_batch;
       if (copied.end == CopiedRange::End::lacking) next_ = std::min(next_, copied.next);
       is_gap_compacted_ = is_gap_compacted_ || (step_.is_compacted && copied.is_compacted);
       fill_from(index + 1);
@@ -145,10 +157,11 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     const std::vector<PeerReplica>& peers = step_.peers.replicas;
     const PeerReplica* const leader = step_.peers.leader();
     Offset committed_end = std::max(checkpoints_.high_watermark, step_.log->health().committed_end);
-    Offset deleted_below{step_.peers.silence.empty() && !peers.empty() ? INT64_MAX : 0};
+    Offset deleted_below{0};
     for (const PeerReplica& peer : peers) {
       committed_end = std::max(committed_end, peer.high_watermark);
-      deleted_below = std::min(deleted_below, peer.log_start);
+      // A replica that lags may not have learned of the deletion yet.
+      if (step_.has_heard_all()) deleted_below = std::max(deleted_below, peer.log_start);
     }
     if (leader != nullptr) deleted_below = leader->log_start;
 
@@ -159,7 +172,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     if (leader != nullptr && cursor_ >= leader->tip.end) return cut();
     if (!step_.has_heard_all()) return wait();
     if (is_gap_compacted_) return skip_to(std::min(next_, to_));
-    if (next_ == Offset{INT64_MAX} && cursor_ >= committed_end) return cut();
+    if ((next_ == Offset{INT64_MAX} || has_other_batch_) && cursor_ >= committed_end) return cut();
     if (!may_accept_gap()) return;
     if (!lost_from_) lost_from_ = cursor_;
     lost_to_ = ++gaps_ > kMaxFruitlessGaps ? to_ : std::min(next_, to_);
@@ -244,6 +257,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   Offset lost_to_;
   int gaps_ = 0;
   bool has_failed_peer_ = false;
+  bool has_other_batch_ = false;   // a peer has a batch of another leader at the cursor
   bool is_gap_compacted_ = false;  // a peer whose log is intact at the cursor has nothing there
 };
 

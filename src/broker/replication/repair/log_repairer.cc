@@ -105,7 +105,7 @@ void LogRepairer::run(const TopicPartition& partition) {
 
 // Unless it fails, it sees to it that the round ends.
 Result<void> LogRepairer::choose_step(const Round& round) {
-  const Job& job = jobs_.at(round.partition);
+  Job& job = jobs_.at(round.partition);
   const storage::ReplicaHealth health = round.log->health();
   const LeaderEpoch epoch{round.state.leader_epoch};
   if (round.state.replicas.size() == 1) return release(round, std::nullopt);
@@ -131,6 +131,10 @@ Result<void> LogRepairer::choose_step(const Round& round) {
   const ShortVerdict verdict =
       health.is_short ? decide_short_replica(round.state, context_.config.node_id, job.history) : ShortVerdict::cured;
   if (verdict == ShortVerdict::compare) {
+    // The controller waits for the members of the ELR anyway.
+    const bool is_blocked =
+        is_last_resort(round.state, context_.config.node_id) && !round.state.eligible_leader_replicas.empty();
+    if (is_blocked && !health.has_evidence()) job.stuck_since.reset();
     ask_peers(round, complete_log);
   } else if (verdict == ShortVerdict::wait) {
     end_round(round.partition, Next::after_pause);

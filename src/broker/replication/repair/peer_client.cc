@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <optional>
+#include <tuple>
 #include <utility>
 
 #include "broker/replication/repair/repair_rules.h"
@@ -36,7 +37,7 @@ std::optional<protocol::NodeAddress> address_of_peer(const metadata::Image& imag
   return protocol::NodeAddress{endpoint->host, endpoint->port};
 }
 
-Result<PeerBatches> peer_batches_in(protocol::Reply<protocol::FetchResponse> reply, Offset from, Offset log_end) {
+Result<PeerBatches> peer_batches_in(protocol::Reply<protocol::FetchResponse> reply, Offset from) {
   const protocol::FetchResponse& response = reply.message;
   if (response.error_code != ErrorCode::NONE) return peer_error(response.error_code);
   if (response.responses.size() != 1 || response.responses.front().partitions.size() != 1) {
@@ -52,7 +53,7 @@ Result<PeerBatches> peer_batches_in(protocol::Reply<protocol::FetchResponse> rep
   }
   if (partition.error_code != ErrorCode::NONE) return peer_error(partition.error_code);
   const BytesView records = partition.records ? partition.records->bytes : BytesView();
-  if (records.empty() && from < log_end) return Error{Errc::io, fmt::format("it sent no records at offset {}", from)};
+  read.is_at_end = records.empty();
   read.valid = storage::split_replicated_batches(records);
   if (!read.valid.batches.empty() && read.valid.batches.front().info.last_offset < from) read.valid.keep_first(0);
   return read;
@@ -70,8 +71,8 @@ void PeerClient::survey(const metadata::Image& image, const TopicPartition& part
   const auto gathering = std::make_shared<Gathering>(Gathering{.done = std::move(done)});
   const auto count_down = [gathering] {
     if (--gathering->waiting > 0) return;
-    std::ranges::sort(gathering->survey.replicas, {},
-                      [](const PeerReplica& peer) { return std::pair(!peer.is_leader, peer.id); });
+    std::ranges::sort(gathering->survey.replicas, std::greater<>(),
+                      [](const PeerReplica& peer) { return std::tuple(peer.is_leader, peer.tip, -peer.id.value); });
     gathering->done(std::move(gathering->survey));
   };
   const metadata::PartitionState& state = *image.partition(partition);
@@ -101,26 +102,43 @@ void PeerClient::probe(PeerReplica peer, std::function<void(Result<PeerReplica>)
   constexpr std::int64_t kLatest = -1;
   constexpr std::int64_t kEarliest = -2;
   const auto found = std::make_shared<PeerReplica>(std::move(peer));
-  const auto on_last_batch = [found, done](const Result<PeerBatches>& read) {
-    if (!read) return done(read.error());
-    found->high_watermark = read->high_watermark;
-    if (!read->valid.batches.empty()) {
-      found->tip.epoch = read->valid.batches.front().info.leader_epoch;
-    } else {
-      found->has_corrupt_tip = found->log_start < found->tip.end;
-    }
-    done(*found);
-  };
-  const auto on_end = [this, found, done, on_last_batch](const Result<Offset>& end) {
+  const auto on_end = [this, found, done](const Result<Offset>& end) {
     if (!end) return done(end.error());
     found->tip.end = std::max(*end, found->log_start);
-    read(*found, std::max(found->log_start, found->tip.end - OffsetDelta{1}), on_last_batch);
+    find_last_batch(*found, {found->log_start, found->tip.end, found->tip.end - OffsetDelta{1}}, done);
   };
   list_offset(*found, kEarliest, [this, found, done = std::move(done), on_end](const Result<Offset>& start) {
     if (!start) return done(start.error());
     found->log_start = *start;
     list_offset(*found, kLatest, on_end);
   });
+}
+
+// A compacted log that has lost its last segment may end with a gap. A binary search then finds the batch before it.
+void PeerClient::find_last_batch(PeerReplica peer, TipSearch search, std::function<void(Result<PeerReplica>)> done) {
+  const Offset from = std::max(search.next, peer.log_start);
+  const auto on_read = [this, peer, search, from, done = std::move(done)](const Result<PeerBatches>& read) mutable {
+    if (!read) return done(read.error());
+    peer.high_watermark = read->high_watermark;
+    if (read->is_at_end) {
+      search.high = from;
+    } else if (read->valid.batches.empty()) {
+      peer.has_corrupt_tip = peer.log_start < peer.tip.end;
+      return done(peer);
+    } else {
+      // Later batches may have been appended since the end was listed.
+      const storage::BatchInfo& batch = read->valid.batches.front().info;
+      peer.tip.epoch = batch.leader_epoch;
+      search.low = next(batch.last_offset);
+    }
+    if (search.low < search.high) {
+      search.next = search.low + OffsetDelta{(search.high - search.low).value / 2};
+      return find_last_batch(peer, search, std::move(done));
+    }
+    peer.tip.end = std::min(peer.tip.end, search.low);
+    done(peer);
+  };
+  request_batches(peer, from, on_read);
 }
 
 void PeerClient::list_offset(const PeerReplica& peer, std::int64_t timestamp,
@@ -144,6 +162,13 @@ void PeerClient::list_offset(const PeerReplica& peer, std::int64_t timestamp,
 }
 
 void PeerClient::read(const PeerReplica& peer, Offset from, std::function<void(Result<PeerBatches>)> done) {
+  request_batches(peer, from, [from, done = std::move(done)](Result<PeerBatches> read) {
+    if (read && read->is_at_end) return done(Error{Errc::io, fmt::format("it sent no records at offset {}", from)});
+    done(std::move(read));
+  });
+}
+
+void PeerClient::request_batches(const PeerReplica& peer, Offset from, std::function<void(Result<PeerBatches>)> done) {
   protocol::FetchRequest request{.max_wait_ms = 0, .min_bytes = 0, .max_bytes = kPeerFetchBytes};
   request.replica_id = kRepairingFetcher;
   request.session_epoch = -1;
@@ -154,9 +179,9 @@ void PeerClient::read(const PeerReplica& peer, Offset from, std::function<void(R
                                             .partition_max_bytes = kPeerFetchBytes}}});
   protocol::call<protocol::FetchResponse>(
       connection_to(peer), request, kPeerFetchVersion, timeout(),
-      [from, end = peer.tip.end, done = std::move(done)](Result<protocol::Reply<protocol::FetchResponse>> reply) {
+      [from, done = std::move(done)](Result<protocol::Reply<protocol::FetchResponse>> reply) {
         if (!reply) return done(reply.error());
-        done(peer_batches_in(std::move(*reply), from, end));
+        done(peer_batches_in(std::move(*reply), from));
       });
 }
 

@@ -34,7 +34,7 @@ struct PeerReplica {
 };
 
 struct PeerSurvey {
-  std::vector<PeerReplica> replicas;  // those that responded, the leader first
+  std::vector<PeerReplica> replicas;  // those that responded: the leader first, and then the best log
   std::string silence;                // why one did not; empty if all did
 
   const PeerReplica* leader() const {
@@ -47,6 +47,7 @@ struct PeerBatches {
   Offset next;                       // in that case, the next offset that is worth asking for
   Offset high_watermark;
   std::shared_ptr<protocol::Frame> frame;  // owns the bytes
+  bool is_at_end = false;                  // the peer has no batch from that offset on
 };
 
 class PeerClient {
@@ -63,6 +64,14 @@ class PeerClient {
 
  private:
   void probe(PeerReplica peer, std::function<void(Result<PeerReplica>)> done);
+  // The last batch ends at or above `low`, and at or below `high`.
+  struct TipSearch {
+    Offset low;
+    Offset high;
+    Offset next;
+  };
+  void find_last_batch(PeerReplica peer, TipSearch search, std::function<void(Result<PeerReplica>)> done);
+  void request_batches(const PeerReplica& peer, Offset from, std::function<void(Result<PeerBatches>)> done);
   void list_offset(const PeerReplica& peer, std::int64_t timestamp, std::function<void(Result<Offset>)> done);
   protocol::ClientConnection& connection_to(const PeerReplica& peer);
   DurationMs timeout() const;

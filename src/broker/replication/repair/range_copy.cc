@@ -59,7 +59,8 @@ class RangeCopy : public std::enable_shared_from_this<RangeCopy> {
       copied_.reached = copied_.last_gap_end = std::min(base, range_.to);
       if (base >= range_.to) return End::complete;
     }
-    if (range_.belongs && !range_.belongs(info)) return lacks_until(next(info.last_offset));
+    copied_.has_other_batch = range_.belongs && !range_.belongs(info);
+    if (copied_.has_other_batch) return lacks_until(next(info.last_offset));
     const bool epoch_fits =
         info.magic < 2 || (info.leader_epoch >= copied_.last_epoch && info.leader_epoch <= range_.max_epoch);
     if (base < range_.min_base || info.last_offset >= range_.to) return End::diverged;

@@ -49,11 +49,21 @@ std::optional<storage::ReplicaHealth> ReplicaHealer::judge_missing_log(const Top
       .is_short = true, .committed_end = lost ? lost->high_watermark : Offset{0}, .cause = "its log is missing"};
 }
 
+std::optional<storage::ReplicaHealth> ReplicaHealer::doubt_at_start(const metadata::PartitionState& state) const {
+  if (!is_starting_ || state.replicas.size() == 1) return std::nullopt;
+  if (stopped_cleanly_ && is_last_resort(state, us_)) {
+    return storage::ReplicaHealth{.is_short = true, .cause = "its directory is older than this broker's last run"};
+  }
+  if (stopped_cleanly_ || is_led_by_other(state, us_) || !counts_as_complete(state, us_)) return std::nullopt;
+  return storage::ReplicaHealth{.is_short = true, .cause = "its broker has crashed", .is_unproven = true};
+}
+
 bool ReplicaHealer::admit(const TopicPartition& partition, Uuid topic_id, const metadata::PartitionState& state) {
   // In this order, because a repair may release the log between the two calls.
   const std::shared_ptr<storage::HeldLog> held = context_.logs.held_logs().find(partition);
   const std::shared_ptr<storage::PartitionLog> log = held ? nullptr : context_.logs.find(partition);
   if (held) {
+    if (const auto doubt = doubt_at_start(state)) held->add_faults(*doubt);
     const storage::ReplicaHealth health = held->health();
     Entry& entry = enter(partition, topic_id, ReplicaCondition::repairing, health);
     entry.was_stale = entry.was_stale || health.is_stale;
@@ -68,11 +78,7 @@ bool ReplicaHealer::admit(const TopicPartition& partition, Uuid topic_id, const 
     return true;
   }
   if (!integrity.is_watched()) watch(*log);
-  if (is_starting_ && stopped_cleanly_ && is_last_resort(state, us_)) {
-    integrity.report({.is_short = true, .cause = "its directory is older than this broker's last run"});
-  } else if (is_starting_ && !stopped_cleanly_ && !is_led_by_other(state, us_) && counts_as_complete(state, us_)) {
-    integrity.report({.is_short = true, .cause = "its broker has crashed", .is_unproven = true});
-  }
+  if (const auto doubt = doubt_at_start(state)) integrity.report(*doubt);
   const storage::ReplicaHealth health = integrity.health();
   if (health.is_intact()) {
     admit_intact(*log, topic_id, state);

@@ -75,6 +75,7 @@ class ReplicaHealer {
     MonotonicNs keeps_lead_until;
   };
 
+  std::optional<storage::ReplicaHealth> doubt_at_start(const metadata::PartitionState& state) const;
   void watch(storage::PartitionLog& log);
   void on_event(const TopicPartition& partition, storage::LogIntegrity::Event event, const metadata::Image& image);
   void review(const TopicPartition& partition, const metadata::Image& image);

@@ -147,8 +147,14 @@ Result<void> LogTruncator::remove_from(Offset offset, Extent extent) {
   TRY(ledger_.epochs().truncate_from_end(offset));
   durability_.note_truncation(offset);
   segments_.set_log_start(std::min(segments_.log_start(), offset));
+  const auto check = [this](const Segment& segment, Offset end) -> Result<void> {
+    const LogIntegrity& integrity = context_.integrity();
+    if (!integrity.is_watched()) return {};
+    std::optional<BatchFault> fault = TRY(verify_segment(segment, end, integrity.rules(std::nullopt)));
+    return fault ? Error{Errc::corrupt, std::move(fault->cause)} : Result<void>();
+  };
   TRY(rebuild_producer_state(ledger_.producers(), ledger_.snapshots(), segments_.list(), segments_.log_start(), offset,
-                             context_.clock().now(), Reload::replay));
+                             context_.clock().now(), Reload::replay, check));
   ledger_.producers().on_high_watermark(segments_.high_watermark());
   ledger_.publish_first_unstable();
   return {};

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/full_disk.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -80,6 +81,10 @@ Result<RegisteredLog> open_pending_log(const LogEnvironment& env, const PendingL
     env.logger->info("{} recovered: {} segment{} checked, {} byte{} truncated, log end offset {}", log.path(),
                      report.segments_recovered, report.segments_recovered == 1 ? "" : "s", report.bytes_cut,
                      report.bytes_cut == ByteCount{1} ? "" : "s", opened->log_end_offset());
+  }
+  // A kill may have cut off the flush that flush.messages requires. A retry would be acknowledged without it.
+  if (opened->log_end_offset() - opened->recovery_point() >= OffsetDelta{options.config.flush_messages}) {
+    TRY(found_room(opened->flush()));
   }
   return RegisteredLog{opened, log.directory, inherited_start_of(log, *opened)};
 }
