@@ -138,7 +138,7 @@ TEST_F(RepairTest, ALastLeaderThatHasLostItsEndWithoutATraceCopiesIt) {
 TEST_F(RepairTest, ALastLeaderThatWasOnlyKilledDoesNotWaitLongForTheOthers) {
   kill_all();
   // The controller elects nobody while a member of the ELR may still return with a clean shutdown.
-  const int second = cluster_.state(orders_).eligible_leader_replicas.front().value;
+  const int second = cluster_.state(orders_).eligible_leader_replicas.back().value;
   cluster_.start(1);
   cluster_.run_for({30'000});
   cluster_.start(second);

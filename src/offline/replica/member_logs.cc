@@ -52,8 +52,8 @@ Result<void> MemberLogs::require_intact(const PartitionOnDisk& partition) {
                                  is_replicated ? membership_->leader_epoch(partition.partition) : std::nullopt);
     if (health.is_intact()) {
       if (!is_replicated || std::ranges::none_of(check.findings, concerns_records)) return {};
-      // Opening the log cuts a torn tail. The broker must still learn of it, because it may have been a committed batch.
-      return storage::add_replica_faults(fs, partition.directory, {.is_short = true, .cause = "its tail was torn"});
+      // The broker must learn of it, because it may have been a committed batch.
+      return Error{Errc::corrupt, "skipped, because a crash has torn its last batch. Start the broker first"};
     }
     if (!is_replicated) {
       return Error{Errc::corrupt, fmt::format("skipped: {}. Run `cordwood repair` first", health.cause)};

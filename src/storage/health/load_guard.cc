@@ -6,6 +6,8 @@
 #include <map>
 #include <set>
 
+#include "storage/checkpoint_file.h"
+#include "storage/directory_files.h"
 #include "storage/health/clean_segments.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -14,6 +16,14 @@ namespace cordwood::storage {
 Result<void> LoadGuard::check_clean_segments() {
   const ReplicaHealth lost = find_lost_clean_segments(fs_, directory_, health_.clean_segments, facts_.cleaned_below);
   return lost.is_intact() ? Result<void>() : save(lost);
+}
+
+Result<void> LoadGuard::check_unopened(Offset log_start_checkpoint) {
+  const std::vector<io::DirectoryEntry> entries = TRY(fs_.list(directory_));
+  const auto epochs = read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint));
+  const bool has_epochs = epochs && !epochs->empty();
+  TRY(check_files(entries, log_start_checkpoint, has_epochs ? std::optional(epochs->front().start_offset) : std::nullopt));
+  return Error{Errc::corrupt, health_.cause};
 }
 
 Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entries, Offset log_start_checkpoint,
@@ -38,7 +48,8 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
   if (is_compacted_ && !is_swapping) changing.clear();
 
   // Retention moves the start of the first epoch along with the log start.
-  const Offset start = std::max(log_start_checkpoint, first_epoch_start.value_or(*segments.begin()));
+  const Offset first_file = indexes.empty() ? *segments.begin() : std::min(*segments.begin(), indexes.begin()->first);
+  const Offset start = std::max(log_start_checkpoint, first_epoch_start.value_or(first_file));
   const bool was_being_deleted = !changing.empty() && *changing.begin() < *segments.begin();
   const bool is_accepted = !is_compacted_ && health_.sparse_below >= *segments.begin();
   if (start < *segments.begin() && !is_accepted && !was_being_deleted) {

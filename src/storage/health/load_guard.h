@@ -56,6 +56,8 @@ class LoadGuard {
 
   // Notes the lost ones as suspect, but does not stop the load.
   Result<void> check_clean_segments();
+  // For a log that needs a repair and is not loaded. Other replicas will ask where it starts. It always fails.
+  Result<void> check_unopened(Offset log_start_checkpoint);
   // Looks for the remains of segments whose .log is missing. `entries` is the listing from before any clean-up.
   // `first_epoch_start` is from the leader epoch file.
   Result<void> check_files(const std::vector<io::DirectoryEntry>& entries, Offset log_start_checkpoint,

@@ -76,7 +76,10 @@ class SurveyBuilder {
   }
 
   void judge(const BatchInfo& batch, const BatchInfo* following) {
-    const bool is_contradicted = std::exchange(contradicts_next_, false);
+    // If it lies where the doubtful batches before it would end, it is their offsets that are wrong.
+    const bool is_implied = batch.position > hole_.start && batch.position == hole_.start + hole_.doubtful_bytes &&
+                            batch.base_offset == survey_.end_offset + doubtful_offsets_ && !hole_.whole_until;
+    const bool is_contradicted = std::exchange(contradicts_next_, false) && !is_implied;
     const bool is_possible = is_in_range(batch) && has_possible_epoch(batch);
     const bool continues = batch.base_offset == survey_.end_offset;
     const std::optional<Offset> successor = following != nullptr ? following->base_offset : next_base_;
@@ -94,7 +97,7 @@ class SurveyBuilder {
     }
     // The corrupt bytes before it held at least one offset, so the fault has probably zeroed this one.
     const bool leaves_no_room = continues && batch.magic == 2 && batch.position > hole_.start;
-    const bool fits = !leaves_no_room && (continues || may_follow_gap || stands_alone(batch, following));
+    const bool fits = !leaves_no_room && (continues || is_implied || may_follow_gap || stands_alone(batch, following));
     if (is_possible && !is_contradicted && !contradicts_next_ && (fits || successor == next(batch.last_offset))) {
       return trust(batch);
     }
@@ -103,6 +106,7 @@ class SurveyBuilder {
     hole_.whole_until = is_in_sequence ? std::optional(next(batch.last_offset)) : std::nullopt;
     if (hole_.first_doubtful.size() < 2) hole_.first_doubtful.push_back(batch);
     hole_.doubtful_bytes += batch.size;
+    doubtful_offsets_ += OffsetDelta{std::clamp<std::int64_t>((batch.last_offset - batch.base_offset).value, 0, INT32_MAX) + 1};
     if (is_possible) hole_.doubtful_end = std::max(hole_.doubtful_end, next(batch.last_offset));
   }
 
@@ -120,6 +124,7 @@ class SurveyBuilder {
     survey_.end_offset = next(batch.last_offset);
     runs.back() = {runs.back().start, batch.end(), survey_.end_offset, epoch_};
     hole_ = {.segment = hole_.segment, .start = batch.end()};
+    doubtful_offsets_ = OffsetDelta{0};
   }
 
   void close_hole(FilePosition end, std::optional<Offset> to, std::int32_t epoch_after) {
@@ -145,6 +150,7 @@ class SurveyBuilder {
   const SequenceRules rules_;
   SegmentSurvey survey_;
   Hole hole_;  // what has followed the last trusted batch
+  OffsetDelta doubtful_offsets_{0};  // how many its doubtful batches span
   std::optional<BatchInfo> held_;
   std::int32_t epoch_ = -1;
   bool contradicts_next_ = false;

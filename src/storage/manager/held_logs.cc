@@ -9,6 +9,7 @@
 #include "storage/manager/loading/pending_log_files.h"
 #include "storage/repair/checked_compaction.h"
 #include "storage/segment/segment.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 namespace {
@@ -25,6 +26,17 @@ PendingLogPtr pending_like(const PendingLog& place, const HeldLog::Checkpoints& 
   pending->high_watermark = checkpoints.high_watermark;
   if (checkpoints.log_start > Offset{0}) pending->log_start = checkpoints.log_start;
   return pending;
+}
+
+// After a kill, the last records may be only in the page cache. A clean shutdown must leave nothing there.
+Result<void> sync_segments(io::FileSystem& fs, const io::Path& directory) {
+  for (const io::DirectoryEntry& entry : TRY(fs.list(directory))) {
+    if (!entry.name.ends_with(kLogSuffix)) continue;
+    const std::shared_ptr<io::File> file = TRY(fs.open(io::join(directory, entry.name), io::OpenMode::read_write));
+    TRY(file->sync());
+  }
+  TRY(fs.sync_directory(directory));
+  return fs.sync_directory(io::Path(io::parent_of(directory)));
 }
 
 // Ends a recovery when the broker stops or the topic is deleted.
@@ -79,7 +91,10 @@ std::shared_ptr<HeldLog> HeldLogs::make_held(const PendingLog& pending, ReplicaH
 }
 
 void HeldLogs::hold_unopened(PendingLog& pending, const LoadGuard& guard) {
-  std::shared_ptr<HeldLog> held = make_held(pending, guard.health(), guard.is_saved(), guard.complete_epoch());
+  ReplicaHealth health = guard.health();
+  const bool is_synced = pending.last_stop == StopKind::clean || sync_segments(*env_.fs, pending.path()).has_value();
+  if (!is_synced) health.add({.is_short = true});
+  std::shared_ptr<HeldLog> held = make_held(pending, health, guard.is_saved() && is_synced, guard.complete_epoch());
   const PendingLogPtr replacement = pending_like(pending, held->checkpoints());
   replacement->held = std::move(held);
   parts_.pending.put(replacement);

@@ -139,6 +139,10 @@ class Loader {
       TRY(restore_epochs(log, inventory.epochs));
       if (options_.guard != nullptr) TRY(guard_epochs(log));
     }
+    if (options_.guard != nullptr && options_.guard->health().unordered_below > log.segments.front()->base_offset() &&
+        report_.segments_recovered > 0) {
+      TRY(replay_unordered_epochs(log));
+    }
     TRY(log.epochs.truncate_from_end(log.log_end));
     log.log_start = std::max(options_.log_start_checkpoint, log.segments.front()->base_offset());
     // As in Kafka's LogLoader, only the checkpointed start counts here, not the first segment. A tiered log starts
@@ -322,6 +326,21 @@ class Loader {
     }
     TRY(log.epochs.clear());
     for (const EpochEntry& entry : told) TRY(log.epochs.assign(entry.epoch, entry.start_offset));
+    return {};
+  }
+
+  // An append with a lower epoch replaces the higher ones, and a recovery ignores it. Followers would never agree with
+  // such a leader on where that epoch ends.
+  static Result<void> replay_unordered_epochs(LoadedLog& log) {
+    TRY(log.epochs.clear());
+    for (const auto& segment : log.segments) {
+      const std::shared_ptr<io::File> file = TRY(segment->file());
+      ResumingScan scan(*file, FilePosition{0}, segment->valid_end(), segment->base_offset());
+      while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
+        if (batch->magic < 2 || batch->leader_epoch < 0) continue;
+        TRY(log.epochs.assign(LeaderEpoch{batch->leader_epoch}, batch->base_offset));
+      }
+    }
     return {};
   }
 

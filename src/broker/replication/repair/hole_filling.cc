@@ -100,6 +100,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   // it.
   CopyRange range_for(const PeerReplica& peer) const {
     const auto belongs = [this, peer](const storage::BatchInfo& batch) {
+      if (batch.last_offset < takes_any_below_) return true;
       const auto after = std::ranges::upper_bound(epochs_, batch.base_offset, {}, &storage::EpochEntry::start_offset);
       return peer.is_leader || batch.last_offset < peer.high_watermark || batch.leader_epoch == hole_.epoch_after ||
              (after != epochs_.begin() && std::prev(after)->epoch.value == batch.leader_epoch);
@@ -171,6 +172,11 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     }
     if (leader != nullptr && cursor_ >= leader->tip.end) return cut();
     if (!step_.has_heard_all()) return wait();
+    // We know that our batch was committed, but not its epoch. If any replica still has it, it is this one.
+    if (has_other_batch_ && epochs_.empty() && cursor_ < committed_end && takes_any_below_ < committed_end) {
+      takes_any_below_ = committed_end;
+      return fill_from(0);
+    }
     if (is_gap_compacted_) return skip_to(std::min(next_, to_));
     if ((next_ == Offset{INT64_MAX} || has_other_batch_) && cursor_ >= committed_end) return cut();
     if (!may_accept_gap()) return;
@@ -251,6 +257,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   std::int32_t epoch_ = -1;
   Offset next_;  // the lowest offset above the cursor that a peer may have
   Offset last_gap_end_;
+  Offset takes_any_below_{0};
   ByteCount bytes_;
   std::set<std::int32_t> sources_;
   std::optional<Offset> lost_from_;

@@ -154,7 +154,7 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
   void finish(RepairOutcome outcome) {
     // Records that every other replica has deleted must not return.
     const std::vector<PeerReplica>& peers = step_->peers.replicas;
-    if (!peers.empty()) step_->log->advance_log_start(std::ranges::min(peers, {}, &PeerReplica::log_start).log_start);
+    if (!peers.empty() && step_->has_heard_all()) step_->log->advance_log_start(std::ranges::min(peers, {}, &PeerReplica::log_start).log_start);
     if (!step_goes_on(*step_, step_->log->clear_short())) return;
     if (step_->accepts_loss && (end_ < committed_end_ || !step_->peers.silence.empty())) {
       outcome.kind = RepairOutcome::Kind::lost;

@@ -110,6 +110,12 @@ Result<void> LogRepairer::choose_step(const Round& round) {
   const LeaderEpoch epoch{round.state.leader_epoch};
   if (round.state.replicas.size() == 1) return release(round, std::nullopt);
 
+  const bool must_wait = awaits_next_epoch(round.state, context_.config.node_id, job.history);
+  const auto pause = [&] {
+    end_round(round.partition, Next::after_pause);
+    return Result<void>();
+  };
+  if (health.is_stale && must_wait) return pause();
   if (health.is_stale) {
     const auto wait = [this, round](const RepairStep& step) {
       if (step.has_leader || !step.has_heard_all()) {
@@ -124,6 +130,7 @@ Result<void> LogRepairer::choose_step(const Round& round) {
   if (health.needs_repair()) {
     std::optional<storage::Hole> hole = TRY(round.log->next_hole());
     // Recovery rejects a few batches that a survey accepts. It then cuts the log as on a single node.
+    if (!hole && must_wait) return pause();
     if (!hole) return release(round, job.fruitless_releases < 3 ? std::optional(epoch) : std::nullopt);
     repair_hole(round, std::move(*hole));
     return {};
@@ -136,12 +143,9 @@ Result<void> LogRepairer::choose_step(const Round& round) {
         is_last_resort(round.state, context_.config.node_id) && !round.state.eligible_leader_replicas.empty();
     if (is_blocked && !health.has_evidence()) job.stuck_since.reset();
     ask_peers(round, complete_log);
-  } else if (verdict == ShortVerdict::wait) {
-    end_round(round.partition, Next::after_pause);
-  } else {
-    return release(round, epoch);
+    return {};
   }
-  return {};
+  return verdict == ShortVerdict::wait || must_wait ? pause() : release(round, epoch);
 }
 
 void LogRepairer::repair_hole(const Round& round, storage::Hole hole) {

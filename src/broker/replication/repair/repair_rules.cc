@@ -49,9 +49,11 @@ ShortVerdict decide_short_replica(const metadata::PartitionState& state, NodeId 
   }
   // It stays reported as lost, so that an unclean election picks another replica.
   if (!counts_as_complete(state, node) && !history.accepts_loss) return ShortVerdict::follow;
-  // A leader that has lost records must not write others at their offsets in the same epoch.
-  const bool still_leads = state.leader == node && history.served_in_epoch == state.leader_epoch;
-  return still_leads && can_step_down ? ShortVerdict::wait : ShortVerdict::compare;
+  return awaits_next_epoch(state, node, history) ? ShortVerdict::wait : ShortVerdict::compare;
+}
+
+bool awaits_next_epoch(const metadata::PartitionState& state, NodeId node, const ShortHistory& history) {
+  return state.leader == node && history.served_in_epoch == state.leader_epoch && !state.directories.empty();
 }
 
 bool should_give_way(const metadata::PartitionState& state, NodeId node, bool has_given_up) {

@@ -44,6 +44,9 @@ enum class ShortVerdict : std::uint8_t {
   compare,  // It stays closed until it has the best log of all replicas.
 };
 ShortVerdict decide_short_replica(const metadata::PartitionState& state, NodeId node, const ShortHistory& history);
+// A leader that was closed must not go on in the same epoch. It has forgotten the ISR changes that it has requested,
+// and might write other records at the offsets of lost ones.
+bool awaits_next_epoch(const metadata::PartitionState& state, NodeId node, const ShortHistory& history);
 
 // Whether a replica that cannot append should be reported as lost. `has_given_up` says whether it already is.
 bool should_give_way(const metadata::PartitionState& state, NodeId node, bool has_given_up);

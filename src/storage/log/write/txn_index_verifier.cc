@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "storage/directory_files.h"
+#include "storage/health/log_integrity.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_audit.h"
 #include "storage/segment/segment_file_name.h"
@@ -134,10 +135,31 @@ Result<void> TxnIndexVerifier::verify_closed(const Subject& subject) {
   return {};
 }
 
+// The audit believes the index about missing offsets. But a lost segment has taken its own index with it, and a corrupt
+// batch must not lead to a new one.
+Result<void> TxnIndexVerifier::check_replica(const Subject& subject, bool checks_batches) {
+  LogIntegrity& integrity = context_.integrity();
+  if (!integrity.is_watched() || subject.index + 1 == subject.list.size()) return {};
+  const Segment& segment = subject.segment();
+  const Offset next_base = subject.list[subject.index + 1]->base_offset();
+  const SequenceRules rules = integrity.rules(std::nullopt);
+  std::optional<BatchFault> fault;
+  if (checks_batches) {
+    fault = TRY(verify_segment(segment, next_base, rules));
+  } else {
+    const Offset end = TRY(segment.find_end()).next_offset;
+    fault = BatchVerifier(rules, std::clamp(end, segment.base_offset(), next_base), next_base).finish();
+  }
+  if (!fault) return {};
+  integrity.report_corruption(fault->suspect, fault->cause);
+  return Error{Errc::closed, std::move(fault->cause)};
+}
+
 Result<Offset> TxnIndexVerifier::audit(const Subject& subject, FilePosition scan_end) {
   Segment& segment = subject.segment();
   const AuditedTxnIndex audited = TRY(audit_txn_index(context_.fs(), context_.directory(), subject.list, subject.index,
                                                       segments_.log_start(), subject.log_end.offset, scan_end));
+  TRY(check_replica(subject, audited.verdict.fault.has_value()));
   if (audited.verdict.fault) {
     const RecoveryFinding finding = segment.has_txn_index() ? RecoveryFinding::wrong_entries : RecoveryFinding::missing;
     context_.logger().warn("{}: {}", context_.directory(),

@@ -49,6 +49,7 @@ class TxnIndexVerifier {
   Result<std::optional<Subject>> find(const Segment& segment) const REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
   Result<void> verify_active(const Subject& subject) REQUIRES(kFilesLock);
   Result<void> verify_closed(const Subject& subject) REQUIRES(kFilesLock);
+  Result<void> check_replica(const Subject& subject, bool checks_batches);
   // Rewrites the index if it is wrong. Returns the first offset of the earliest transaction that the batches leave
   // open.
   Result<Offset> audit(const Subject& subject, FilePosition scan_end) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);

@@ -246,8 +246,9 @@ Result<RegisteredLog> LogLoadScheduler::open_replica(PendingLog& pending, OpenOp
                   options.config.cleanup_compact, health);
   options.guard = &guard;
   TRY(guard.check_clean_segments());
-  Result<RegisteredLog> entry = guard.health().needs_repair() ? Error{Errc::corrupt, guard.health().cause}
-                                                              : open_pending_log(env_, pending, options);
+  Result<RegisteredLog> entry = guard.health().needs_repair()
+                                    ? guard.check_unopened(pending.log_start.value_or(Offset{0})).error()
+                                    : open_pending_log(env_, pending, options);
   if (entry) {
     entry->log->integrity().set_health(guard.health());
     deps_.held->on_opened(*entry);
