@@ -22,13 +22,14 @@ void print_journal_on_request(Journal& journal) {
 }
 
 ByteVector read_whole_log(const storage::PartitionLog& log) {
+  return try_read_whole_log(log).value();
+}
+
+Result<ByteVector> try_read_whole_log(const storage::PartitionLog& log) {
   ByteVector all;
   for (Offset offset = log.log_start_offset(); offset < log.log_end_offset();) {
-    const storage::ReadResult read = log.read({.from = offset,
-                                               .max_bytes = {1 * MiB},
-                                               .at_least_one_batch = true,
-                                               .limit = storage::ReadLimit::log_end})
-                                         .value();
+    const storage::ReadResult read = TRY(log.read(
+        {.from = offset, .max_bytes = {1 * MiB}, .at_least_one_batch = true, .limit = storage::ReadLimit::log_end}));
     if (read.range.size.value == 0) break;
     const ByteVector bytes = flatten_payload({.pieces = {read.range}}).value();
     for (BytesView rest = bytes; !rest.empty();) {

@@ -12,5 +12,6 @@ void print_journal_on_request(Journal& journal);
 
 // All batches of a log, from its log start to its log end.
 ByteVector read_whole_log(const storage::PartitionLog& log);
+Result<ByteVector> try_read_whole_log(const storage::PartitionLog& log);
 
 }  // namespace cordwood::broker::simulation

@@ -39,7 +39,8 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
     is_swapping = is_swapping || name.state == SegmentFileState::swap;
     const bool is_in_log = name.state == SegmentFileState::current || name.state == SegmentFileState::swap;
     if (name.kind == SegmentFileKind::log && is_in_log) segments.insert(*name.offset);
-    if (name.kind == SegmentFileKind::offset_index || name.kind == SegmentFileKind::time_index) {
+    const bool is_index = name.kind == SegmentFileKind::offset_index || name.kind == SegmentFileKind::time_index;
+    if (is_index && name.state == SegmentFileState::current) {
       indexes.emplace(*name.offset, entry.name);
     }
   }
@@ -47,12 +48,11 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
   // Compaction leaves deleted files under the names of segments that are still in the log.
   if (is_compacted_ && !is_swapping) changing.clear();
 
-  // Retention moves the start of the first epoch along with the log start.
+  // Retention moves the start of the first epoch along with the log start. A crash in between costs only a repair.
   const Offset first_file = indexes.empty() ? *segments.begin() : std::min(*segments.begin(), indexes.begin()->first);
   const Offset start = std::max(log_start_checkpoint, first_epoch_start.value_or(first_file));
-  const bool was_being_deleted = !changing.empty() && *changing.begin() < *segments.begin();
   const bool is_accepted = !is_compacted_ && health_.sparse_below >= *segments.begin();
-  if (start < *segments.begin() && !is_accepted && !was_being_deleted) {
+  if (start < *segments.begin() && !is_accepted) {
     return suspect(start, fmt::format("the segment that held offset {} is missing", start));
   }
   // The cleaner rewrites whole segments, but its checkpoint may lie inside one.
@@ -66,7 +66,7 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
     std::string cause = fmt::format("{} has no .log file", file);
     if (base > *segments.rbegin()) return note_short(Offset{0}, std::move(cause));
     const Offset following = *segments.upper_bound(base);
-    const bool is_in_log = base >= *segments.begin() || (start < following && !was_being_deleted);
+    const bool is_in_log = base >= *segments.begin() || start < following;
     if (is_in_log && following > log_start_checkpoint) return suspect(base, std::move(cause));
   }
   return {};

@@ -64,7 +64,7 @@ class LoadGuard {
                            std::optional<Offset> first_epoch_start);
   // For the batches of a segment that is being recovered.
   SequenceRules rules() const { return SequenceRules::of(health_, facts_.leader_epoch.value); }
-  // For a segment from which the producer state is rebuilt. A lost batch would be written twice, or rejected.
+  // For a segment from which the producer state or the epochs are rebuilt. They would stay wrong after a repair.
   Result<void> check_replayed(const Segment& segment, Offset end_offset);
   // Between a recovered segment and the next one.
   Result<void> check_gap(Offset from, Offset to);

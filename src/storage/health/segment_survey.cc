@@ -71,8 +71,13 @@ class SurveyBuilder {
   bool stands_alone(const BatchInfo& batch, const BatchInfo* following) const {
     const bool has_successor = following != nullptr ? following->position == batch.end()
                                                     : next_base_ && batch.end() == FilePosition{survey_.size.value};
+    return !has_successor && is_within_reach(batch);
+  }
+
+  // Whether the bytes since the last trusted batch can have held all the offsets before this one.
+  bool is_within_reach(const BatchInfo& batch) const {
     const ByteCount corrupt_bytes = batch.position - hole_.start - hole_.doubtful_bytes;
-    return !has_successor && (batch.base_offset - survey_.end_offset).value <= corrupt_bytes.value;
+    return (batch.base_offset - survey_.end_offset - doubtful_offsets_).value <= corrupt_bytes.value;
   }
 
   void judge(const BatchInfo& batch, const BatchInfo* following) {
@@ -86,7 +91,7 @@ class SurveyBuilder {
     const bool may_follow_gap = batch.magic < 2 || batch.base_offset <= rules_.sparse_below;
     if (is_possible && following != nullptr) {
       // Either of two batches that are out of order may be the wrong one.
-      const bool offsets_clash = !continues && is_in_range(*following) && following->base_offset <= batch.last_offset;
+      const bool offsets_clash = !continues && (may_follow_gap || is_within_reach(batch)) && is_in_range(*following) && following->base_offset <= batch.last_offset;
       const bool epochs_clash =
           batch.magic == 2 && has_possible_epoch(*following) && !rules_.allows_epoch(*following, batch.leader_epoch);
       contradicts_next_ = offsets_clash || epochs_clash;

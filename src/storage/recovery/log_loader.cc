@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <span>
+#include <utility>
 
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
@@ -311,7 +312,12 @@ class Loader {
     if (!batch || !*batch || (*batch)->magic < 2 || (*batch)->leader_epoch < 0) return {};
     const std::optional<EpochEntry> earliest = log.epochs.earliest();
     const Offset first_served = std::max((*batch)->base_offset, options_.log_start_checkpoint);
-    if (!epochs_wrong_ && earliest && earliest->start_offset <= first_served) return {};
+    // A repair recovers single segments, so a right first entry says nothing about the later ones.
+    const bool may_have_gaps = options_.guard != nullptr && std::cmp_less(report_.segments_recovered, log.segments.size());
+    if (!epochs_wrong_ && !may_have_gaps && earliest && earliest->start_offset <= first_served) return {};
+    for (std::size_t i = 0; may_have_gaps && i + 1 < log.segments.size(); ++i) {
+      TRY(options_.guard->check_replayed(*log.segments[i], log.segments[i + 1]->base_offset()));
+    }
     const std::vector<EpochEntry> told = TRY(epochs_in(log.segments));
     if (std::ranges::equal(told, log.epochs.entries())) return {};
     if (std::ranges::none_of(report_.verdicts, [](const auto& v) { return v.file == kLeaderEpochCheckpoint; })) {

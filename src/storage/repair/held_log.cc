@@ -31,6 +31,16 @@ std::vector<io::Path> lone_indexes(io::FileSystem& fs, const io::Path& directory
   return paths;
 }
 
+Result<std::set<Offset>> list_segments(io::FileSystem& fs, const io::Path& directory) {
+  std::set<Offset> segments;
+  for (const io::DirectoryEntry& entry : TRY(fs.list(directory))) {
+    const SegmentFileName name = parse_segment_file_name(entry.name);
+    const bool is_log = name.kind == SegmentFileKind::log && name.state == SegmentFileState::current;
+    if (is_log && name.offset) segments.insert(*name.offset);
+  }
+  return segments;
+}
+
 // The epoch file may have been rebuilt from a corrupt batch in the hole. Without the file, the next load rebuilds it.
 Result<void> forget_impossible_epochs(io::FileSystem& fs, const io::Path& directory, const Hole& hole) {
   const io::Path path = io::join(directory, kLeaderEpochCheckpoint);
@@ -84,7 +94,7 @@ void HeldLog::abandon() {
 
 Result<void> HeldLog::with_files(const std::function<Result<void>()>& action) {
   const MutexLock lock(files_mu_);
-  TRY(prepare());
+  TRY(prepare_to_change());
   Result<void> outcome = action();
   // A load that has failed may have changed the files.
   if (!outcome) segments_.reset();
@@ -96,20 +106,31 @@ Result<void> HeldLog::prepare() {
   if (segments_) return {};
   staged_.reset();
   surveys_.clear();
+  TRY(fs_.create_directories(directory_));
   TRY(finish_splice(fs_, directory_));
   RecoveryReport report;
   const std::vector<io::DirectoryEntry> found = TRY(fs_.list(directory_));
   TRY(clean_up_unfinished(fs_, directory_, found, report));
-  std::set<Offset> segments;
-  for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
-    const SegmentFileName name = parse_segment_file_name(entry.name);
-    if (name.kind == SegmentFileKind::log && name.offset) segments.insert(*name.offset);
-  }
+  std::set<Offset> segments = TRY(list_segments(fs_, directory_));
+  ReplicaHealth lost{.is_short = true, .committed_end = checkpoints().high_watermark};
+  std::ranges::set_difference(expected_, segments, std::inserter(lost.suspect_offsets, lost.suspect_offsets.end()));
+  if (lost.needs_repair()) add_faults(lost);
+  expected_ = segments;
   const Result<std::vector<EpochEntry>> known =
       read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint));
   if (known && !known->empty()) max_epoch_ = std::max(max_epoch_, known->back().epoch.value);
   segments_ = std::move(segments);
   return {};
+}
+
+// Another process may have removed a segment, or the directory.
+Result<void> HeldLog::prepare_to_change() {
+  const ReplicaHealth before = health();
+  const Result<std::set<Offset>> present = list_segments(fs_, directory_);
+  if (!present || !std::ranges::includes(*present, expected_)) segments_.reset();
+  TRY(prepare());
+  if (health().suspect_offsets == before.suspect_offsets) return {};
+  return Error{Errc::not_found, fmt::format("a file of {} was removed during its repair", directory_)};
 }
 
 Result<void> HeldLog::update_health(const std::function<void(ReplicaHealth&)>& change) {
@@ -194,7 +215,7 @@ std::optional<Hole> HeldLog::missing_start() {
 
 Result<std::optional<Hole>> HeldLog::next_hole() {
   const MutexLock lock(files_mu_);
-  TRY(prepare());
+  TRY(prepare_to_change());
   if (std::optional<Hole> hole = missing_start()) {
     if (hole->from >= health().unordered_below) hole->epoch_after = TRY(first_epoch_from(*hole->to));
     return hole;
@@ -297,7 +318,7 @@ Result<HeldLog::Read> HeldLog::read(Offset from) {
 
 Result<void> HeldLog::begin_fill(const Hole& hole) {
   const MutexLock lock(files_mu_);
-  TRY(prepare());
+  TRY(prepare_to_change());
   // The health file is what makes a load complete an interrupted splice.
   TRY(update_health([](ReplicaHealth&) {}));
   const bool has_segment = segments_->contains(hole.segment);
@@ -311,7 +332,7 @@ Result<void> HeldLog::begin_fill(const Hole& hole) {
 
 Result<void> HeldLog::begin_extension() {
   const MutexLock lock(files_mu_);
-  TRY(prepare());
+  TRY(prepare_to_change());
   TRY(update_health([](ReplicaHealth&) {}));
   const Offset end = TRY(find_tip()).end;
   // An epoch that began at the end has no records here, and would pass for that of the new ones.
@@ -326,7 +347,7 @@ Result<void> HeldLog::begin_extension() {
 
 Result<void> HeldLog::begin_replacement(Offset log_start) {
   const MutexLock lock(files_mu_);
-  TRY(prepare());
+  TRY(prepare_to_change());
   TRY(update_health([](ReplicaHealth&) {}));
   staged_ =
       Staged{TRY(LogSplice::begin(fs_, directory_, log_start, config_.segment_bytes)), std::nullopt, true, log_start};
@@ -343,7 +364,7 @@ Result<void> HeldLog::stage(std::span<const BatchToAppend> batches) {
 
 Result<void> HeldLog::commit(const Change& change) {
   const MutexLock lock(files_mu_);
-  TRY(prepare());
+  TRY(prepare_to_change());
   if (!staged_) return Error{Errc::not_found, fmt::format("a file of {} was removed during its repair", directory_)};
   const bool replaces_all = staged_->replaces_all;
   const Offset from = staged_->from;
@@ -403,6 +424,7 @@ Result<void> HeldLog::install(std::set<Offset> replaced, std::optional<Offset> o
   const bool begins_log = !segments_->empty() && staged_->from < *segments_->begin();
   own_max_epoch_.reset();
   segments_.reset();
+  for (const Offset base : replaced) expected_.erase(base);
   return std::exchange(staged_, std::nullopt)->splice.commit(std::move(replaced), std::move(outdated), begins_log);
 }
 
@@ -415,7 +437,7 @@ Result<void> HeldLog::discard() {
 
 Result<void> HeldLog::cut(const Hole& hole) {
   const MutexLock lock(files_mu_);
-  TRY(prepare());
+  TRY(prepare_to_change());
   const Offset committed_end = checkpoints().high_watermark;
   TRY(update_health([&](ReplicaHealth& health) { health.add({.is_short = true, .committed_end = committed_end}); }));
   forget_cleaning_from_(hole.segment);
@@ -451,7 +473,7 @@ void HeldLog::advance_log_start(Offset offset) {
 
 Result<void> HeldLog::clear_short() {
   const MutexLock files_lock(files_mu_);
-  TRY(prepare());
+  TRY(prepare_to_change());
   const Offset end = TRY(find_tip()).end;
   const Offset committed_end = health().committed_end;
   TRY(update_health([](ReplicaHealth& health) { health.clear_short(); }));

@@ -128,6 +128,7 @@ class HeldLog {
   };
 
   Result<void> prepare() REQUIRES(files_mu_);
+  Result<void> prepare_to_change() REQUIRES(files_mu_);
   Result<OpenSegment> open_segment(Offset base) REQUIRES(files_mu_);
   Result<const SegmentSurvey*> survey(Offset base) REQUIRES(files_mu_);
   Result<std::int32_t> first_epoch_from(Offset base) REQUIRES(files_mu_);
@@ -150,6 +151,7 @@ class HeldLog {
   // The highest of the metadata, the epoch file and the batches that were copied.
   std::int32_t max_epoch_ GUARDED_BY(files_mu_) = -1;
   std::optional<std::set<Offset>> segments_ GUARDED_BY(files_mu_);  // absent until the directory is listed
+  std::set<Offset> expected_ GUARDED_BY(files_mu_);  // the segments of the last listing that no change has replaced
   std::map<Offset, SegmentSurvey> surveys_ GUARDED_BY(files_mu_);
   std::optional<Staged> staged_ GUARDED_BY(files_mu_);
 

@@ -13,6 +13,7 @@
 #include "operator_command.h"
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/offset_fetch.h"
+#include "storage/health/log_integrity.h"
 #include "workload.h"
 
 namespace cordwood::broker::simulation::randomized {
@@ -268,7 +269,24 @@ class Run {
     return true;
   }
 
+  // A read of a replica that has a fault fails.
+  bool are_all_readable() {
+    for (const TopicPartition& partition : world_.partitions) {
+      const std::vector<NodeId> nodes = cluster_->image()->partition(partition)->replicas;
+      for (const NodeId node : nodes) {
+        const storage::PartitionLog& log = *world_.replica(node, partition)->log();
+        if (try_read_whole_log(log)) continue;
+        world_.history.violated(Invariant::cluster_recovers,
+                                fmt::format("broker {} cannot read {}: {}", node, partition.to_string(),
+                                            log.integrity().health().cause));
+        return false;
+      }
+    }
+    return true;
+  }
+
   void check_history() {
+    if (!are_all_readable()) return;
     monitor_->compare_replicas(runs_cleaner(seed_));
     if (world_.has_disk_faults) monitor_->check_table();
     const History::Totals totals = world_.history.check(group_offsets_);

@@ -13,13 +13,16 @@
 namespace cordwood::broker {
 namespace {
 
-// When the log last got a record.
+// When the log last got a record. Clients choose the timestamps, and a restore or a recovery touches the file, so
+// either time may be too late.
 TimestampMs time_of_last_append(const storage::PartitionLog& log) {
   const std::shared_ptr<const storage::SegmentList> segments = log.segment_list();
   const auto last =
       std::find_if(segments->rbegin(), segments->rend(), [](const auto& segment) { return !segment->empty(); });
-  const Result<TimestampMs> time = last == segments->rend() ? TimestampMs{1} : (*last)->file_time();
-  return time ? *time : TimestampMs{1};
+  if (last == segments->rend()) return TimestampMs{1};
+  const Result<TimestampMs> written = (*last)->file_time();
+  const Result<TimestampMs> stamped = (*last)->largest_timestamp();
+  return written && stamped ? std::max(std::min(*written, *stamped), TimestampMs{1}) : TimestampMs{1};
 }
 
 }  // namespace

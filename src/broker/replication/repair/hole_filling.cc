@@ -171,6 +171,10 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       return skip_to(std::min({deleted_below, next_, to_}));
     }
     if (leader != nullptr && cursor_ >= leader->tip.end) return cut();
+    // The corrupt bytes are all replaced, so our own compaction had removed the rest.
+    if (bytes_ > ByteCount{0} && bytes_ == hole_.size() && to_ <= step_.log->health().compacted_below) {
+      return skip_to(to_);
+    }
     if (!step_.has_heard_all()) return wait();
     // We know that our batch was committed, but not its epoch. If any replica still has it, it is this one.
     if (has_other_batch_ && epochs_.empty() && cursor_ < committed_end && takes_any_below_ < committed_end) {

@@ -96,9 +96,12 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
     committed_end_ = std::max(step_->log->health().committed_end, step_->log->checkpoints().high_watermark);
     for (const PeerReplica& peer : peers) committed_end_ = std::max(committed_end_, peer.high_watermark);
     const auto best = std::ranges::max_element(peers, {}, &PeerReplica::tip);
-    const bool is_peer_better = best != peers.end() && best->tip > tip_;
+    // A higher epoch does not prove a later log if ours has epochs that are out of order.
+    const bool is_peer_better = best != peers.end() && best->tip > tip_ &&
+                                (step_->log->health().unordered_below == Offset{0} || best->tip.end > tip_.end);
     end_ = is_peer_better ? best->tip.end : tip_.end;
-    if (!step_->has_heard_all() && (!step_->is_impatient || end_ < committed_end_)) {
+    const bool shows_loss = end_ < committed_end_ || tip_.end < step_->log->checkpoints().recovery_point;
+    if (!step_->has_heard_all() && (!step_->is_impatient || shows_loss)) {
       return wait(fmt::format("the log ends at offset {}, another replica may have more, and {}", tip_.end,
                               step_->peers.silence));
     }
