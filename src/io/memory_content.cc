@@ -3,6 +3,7 @@
 #include <sys/mman.h>
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <cstring>
 #include <vector>
@@ -19,16 +20,51 @@ constexpr std::int64_t kSmallestRegion = 16 * MiB;
 std::int64_t round_down(std::int64_t n, std::int64_t unit) { return n / unit * unit; }
 std::int64_t round_up(std::int64_t n, std::int64_t unit) { return (n + unit - 1) / unit * unit; }
 
+// Zeroed regions of the smallest size. A simulation creates thousands of small files per second, and would spend a
+// third of its time mapping and unmapping them.
+class RegionPool {
+ public:
+  static constexpr std::int64_t kMaxTouched = 64 * KiB;
+
+  static RegionPool& shared() {
+    static auto* const pool = new RegionPool;  // Regions may outlive the static objects.
+    return *pool;
+  }
+  std::byte* take() {
+    MutexLock lock(mu_);
+    return count_ == 0 ? nullptr : regions_[--count_];
+  }
+  bool give(std::byte* region) {
+    MutexLock lock(mu_);
+    if (count_ == regions_.size()) return false;
+    regions_[count_++] = region;
+    return true;
+  }
+
+ private:
+  Mutex mu_;
+  std::array<std::byte*, 1024> regions_ GUARDED_BY(mu_) = {};
+  std::size_t count_ GUARDED_BY(mu_) = 0;
+};
+
 }  // namespace
 
 // --- Region ---
 
 Region::~Region() {
+  if (capacity_ == kSmallestRegion && touched_end_ <= RegionPool::kMaxTouched) {
+    std::memset(data_, 0, static_cast<std::size_t>(touched_end_));
+    if (RegionPool::shared().give(data_)) return;
+  }
   if (data_ != nullptr) ::munmap(data_, static_cast<std::size_t>(capacity_));
 }
 
 bool Region::make_room(std::int64_t size, bool pinned) {
   if (size <= capacity_) return true;
+  if (data_ == nullptr && size <= kSmallestRegion && (data_ = RegionPool::shared().take()) != nullptr) {
+    capacity_ = kSmallestRegion;
+    return true;
+  }
   auto wanted = static_cast<std::int64_t>(
       std::bit_ceil(static_cast<std::uint64_t>(std::max(size, kSmallestRegion))));
   void* start;

@@ -68,6 +68,34 @@ TEST_F(CombinedFaultsTest, AFetchFromBeforeTheLossDoesNotMakeAReplicaElectable) 
   expect_healed();
 }
 
+// Figure 8 of the Raft paper: the log with the highest last epoch lacks a committed record.
+TEST_F(CombinedFaultsTest, ARecordThatALaterLeaderCommittedWinsOverAHigherEpoch) {
+  cluster_.partition(1, 2);
+  cluster_.partition(1, 3);
+  cluster_.produce(orders_, {"v18"}, Acks::leader);
+  written_.emplace_back("v18");
+  cluster_.stop(1);
+  ASSERT_EQ(cluster_.leader(orders_), 2);
+  cluster_.partition(2, 3);
+  cluster_.stop(3);
+  cluster_.produce(orders_, {"bad"}, Acks::leader);
+  cluster_.heal();
+  cluster_.stop(2);
+  const protocol::ElectLeadersRequest unclean{.election_type = 1, .topic_partitions = {{{orders_.topic, {0}}}}};
+  cluster_.start(1);
+  cluster_.call<protocol::ElectLeadersResponse>(1, unclean);
+  cluster_.start(3);
+  cluster_.wait_until([&] { return cluster_.log(3, orders_).high_watermark() == Offset{19}; });
+  ASSERT_EQ(cluster_.leader(orders_), 1);
+
+  cluster_.machine(3).crash();
+  cluster_.run_for({2'100});
+  cluster_.machine(1).crash();
+  cluster_.wait_until([&] { return cluster_.leader(orders_) == kNoLeader; });
+  for (const int node : {2, 3, 1}) cluster_.start(node);
+  expect_healed();
+}
+
 class CombinedCompactedFaultsTest : public DiskFaultTest {
  protected:
   CombinedCompactedFaultsTest()

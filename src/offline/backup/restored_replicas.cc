@@ -58,7 +58,7 @@ Result<void> add_short_replica(io::FileSystem& fs, const TopicPartition& partiti
   TRY(create_directory_like(fs, source, target));
   // The mark comes first, so that a crash cannot leave a copy that counts as complete.
   storage::ReplicaHealth health = TRY(storage::read_replica_health(fs, source));
-  health.add({.is_short = true, .cause = "restored from a backup"});
+  health.add({.is_short = true, .cause = "restored from a backup", .may_diverge = true});
   TRY(storage::add_replica_faults(fs, target, health));
   TRY(copy(partition, target));
   TRY(copy_file_modes(fs, source, target));

@@ -60,6 +60,7 @@ std::optional<ReplicaHealth> parse_replica_health(std::string_view text) {
                        .sparse_below = offset("sparse.below"),
                        .cause = values["cause"],
                        .is_unproven = values.contains("unproven") && flag("unproven"),
+                       .may_diverge = values.contains("may.diverge") && flag("may.diverge"),
                        .compacted_below = optional_offset("compacted.below"),
                        .unordered_below = optional_offset("unordered.below"),
                        .clean_segments = {.cleaner_checkpoint = optional_offset("cleaner.checkpoint")}};
@@ -75,6 +76,7 @@ std::string format_replica_health(const ReplicaHealth& health) {
                   fmt::join(health.suspect_offsets, ","), health.is_stale, health.is_short, health.committed_end,
                   health.sparse_below, escape_java_property_value(health.cause));
   if (health.is_unproven) text += "unproven=true\n";
+  if (health.may_diverge) text += "may.diverge=true\n";
   if (health.unordered_below > Offset{0}) text += fmt::format("unordered.below={}\n", health.unordered_below);
   if (health.compacted_below > Offset{0}) text += fmt::format("compacted.below={}\n", health.compacted_below);
   std::vector<std::string> segments;
@@ -92,6 +94,7 @@ void ReplicaHealth::add(const ReplicaHealth& other) {
   suspect_offsets.insert(other.suspect_offsets.begin(), other.suspect_offsets.end());
   is_stale = is_stale || other.is_stale;
   is_short = is_short || other.is_short;
+  may_diverge = may_diverge || other.may_diverge;
   committed_end = std::max(committed_end, other.committed_end);
   sparse_below = std::max(sparse_below, other.sparse_below);
   compacted_below = std::max(compacted_below, other.compacted_below);
@@ -99,7 +102,7 @@ void ReplicaHealth::add(const ReplicaHealth& other) {
 }
 
 void ReplicaHealth::clear_short() {
-  is_short = is_unproven = false;
+  is_short = is_unproven = may_diverge = false;
   committed_end = Offset{0};
   if (is_intact()) cause.clear();
 }
@@ -115,7 +118,7 @@ Result<ReplicaHealth> read_replica_health(io::FileSystem& fs, const io::Path& pa
   if (!bytes && bytes.error().code == Errc::not_found) return ReplicaHealth();
   if (!bytes && bytes.error().code != Errc::limit) return bytes.error();
   const std::optional<ReplicaHealth> health = bytes ? parse_replica_health(as_text(*bytes)) : std::nullopt;
-  return health.value_or(ReplicaHealth{.is_short = true, .cause = fmt::format("{} is malformed", kReplicaHealthFile)});
+  return health.value_or(ReplicaHealth{.is_short = true, .cause = fmt::format("{} is malformed", kReplicaHealthFile), .may_diverge = true});
 }
 
 Result<void> write_replica_health(io::FileSystem& fs, const io::Path& partition_directory,

@@ -43,6 +43,8 @@ struct ReplicaHealth {
   std::string cause;
   // It counts as short only because its broker crashed. Nothing shows that it has lost a record.
   bool is_unproven = false;
+  // A short log may also end with records that were never committed, because it comes from a backup or another replica.
+  bool may_diverge = false;
   // The cleaner may have left gaps below this offset.
   Offset compacted_below{0};
   // Leader epochs below this offset need not ascend. A controller from a backup leaves such a log.

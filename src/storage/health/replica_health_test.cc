@@ -22,6 +22,7 @@ class ReplicaHealthFile : public testing::Test {
                             .sparse_below = {5},
                             .cause = "two\nlines = \\",
                             .is_unproven = true,
+                            .may_diverge = true,
                             .compacted_below = {20},
                             .unordered_below = {7},
                             .clean_segments = {{20}, {{Offset{0}, ByteCount{700}}, {Offset{10}, ByteCount{0}}}}};

@@ -374,7 +374,7 @@ Result<void> HeldLog::commit(const Change& change) {
     TRY(staged_->splice.copy(*old.file, hole->end, FilePosition{old.size.value}));
     replaced.insert(hole->segment);
   }
-  if (replaces_all) TRY(forget_lost_high_watermark());
+  if (replaces_all) TRY(note_lost_end());
   if (!change.is_identical) forget_cleaning_from_(replaces_all ? Offset{0} : from);
   if (change.is_short) TRY(update_health([](ReplicaHealth& health) { health.is_short = true; }));
   if (staged_->hole) TRY(forget_impossible_epochs(fs_, directory_, *staged_->hole));
@@ -397,14 +397,21 @@ Result<void> HeldLog::commit(const Change& change) {
   });
 }
 
-// Beyond the end of the old log, the new one may have other records than those that were committed.
-Result<void> HeldLog::forget_lost_high_watermark() {
+// The replacement removes the evidence of a lost end. Beyond that end, the new log may have other records than those
+// that were committed.
+Result<void> HeldLog::note_lost_end() {
   const Offset end = TRY(find_tip()).end;
-  const Offset high_watermark = checkpoints().high_watermark;
-  if (high_watermark <= end) return {};
-  TRY(update_health([&](ReplicaHealth& health) { health.add({.is_short = true, .committed_end = high_watermark}); }));
+  const Checkpoints known = checkpoints();
+  const SegmentSurvey* last = segments_->empty() ? nullptr : TRY(survey(*segments_->rbegin()));
+  const bool is_torn = last == nullptr || (!last->holes.empty() && !last->holes.back().to);
+  if (!is_torn && !health().is_short && std::max(known.high_watermark, known.recovery_point) <= end) return {};
+  const ReplicaHealth faults{.is_short = true,
+                             .committed_end = known.high_watermark,
+                             .is_unproven = !is_torn && std::max(known.high_watermark, known.recovery_point) <= end,
+                             .may_diverge = true};
+  TRY(update_health([&](ReplicaHealth& health) { health.add(faults); }));
   const MutexLock lock(mu_);
-  checkpoints_.high_watermark = end;
+  checkpoints_.high_watermark = std::min(known.high_watermark, end);
   return {};
 }
 

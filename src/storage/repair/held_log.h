@@ -26,7 +26,7 @@
 
 namespace cordwood::storage {
 
-// Where a log ends. Of two logs of one partition, the one with the greater tip has all committed records of the other.
+// Where a log ends. Of two logs that are not known to have diverged, the one with the greater tip is the better one.
 struct LogTip {
   std::int32_t epoch = -1;  // of the last batch
   Offset end;
@@ -134,7 +134,7 @@ class HeldLog {
   Result<std::int32_t> first_epoch_from(Offset base) REQUIRES(files_mu_);
   std::optional<Hole> missing_start() REQUIRES(files_mu_);
   Result<LogTip> find_tip() REQUIRES(files_mu_);
-  Result<void> forget_lost_high_watermark() REQUIRES(files_mu_);
+  Result<void> note_lost_end() REQUIRES(files_mu_);
   Result<void> install(std::set<Offset> replaced, std::optional<Offset> outdated_from) REQUIRES(files_mu_);
   Result<void> remove_indexes_without_segment() REQUIRES(files_mu_);
   Result<void> update_health(const std::function<void(ReplicaHealth&)>& change) REQUIRES(files_mu_);

@@ -91,6 +91,21 @@ bool DiskFaults::has_damage(NodeId node) {
   return std::ranges::any_of(world_.partitions, [&](const TopicPartition& one) { return is_damaged(node, one); });
 }
 
+std::string DiskFaults::describe_damage(NodeId node) {
+  std::string text;
+  for (const TopicPartition& partition : world_.partitions) {
+    if (!is_damaged(node, partition)) continue;
+    const ReplicaFiles files = target_on(node, partition).files;
+    for (const StoredSegment& segment : files.segments) {
+      text += fmt::format("\n{}.log has {} bytes:", segment.stem, segment.size);
+      for (const StoredBatch& batch : segment.batches) {
+        text += fmt::format(" {}-{}/{}@{}", batch.base_offset, batch.next_offset, batch.leader_epoch, batch.position);
+      }
+    }
+  }
+  return text;
+}
+
 bool DiskFaults::has_damage_besides(NodeId node) {
   return std::ranges::any_of(world_.cluster.brokers(),
                              [&](NodeId other) { return other != node && has_damage(other); });
@@ -130,7 +145,26 @@ bool DiskFaults::may_destroy(const Target& target, const StoredSegment& segment,
   }
   const std::shared_ptr<Partition> replica = world_.replica(target.node, target.partition);
   if (replica != nullptr && batches.back().next_offset > replica->log()->integrity().fresh_from()) return false;
-  return !is_any_peer_damaged(target) || have_copies(target, batches);
+  return !is_any_peer_damaged(target) || (have_copies(target, batches) && !borders_on_gap(target, batches));
+}
+
+// Only the batches on both sides of a gap show that compaction has left it.
+bool DiskFaults::borders_on_gap(const Target& target, const std::vector<StoredBatch>& batches) {
+  if (!world_.is_compacted(target.partition)) return false;
+  return std::ranges::any_of(world_.cluster.brokers(), [&](NodeId node) {
+    std::optional<Offset> end;
+    const ReplicaFiles files = target_on(node, target.partition).files;
+    for (const StoredSegment& segment : files.segments) {
+      for (const StoredBatch& batch : segment.batches) {
+        const bool follows_gap = end && batch.base_offset > end;
+        if (follows_gap && end <= batches.back().next_offset && batch.base_offset >= batches.front().base_offset) {
+          return true;
+        }
+        end = batch.next_offset;
+      }
+    }
+    return false;
+  });
 }
 
 // A running broker would overwrite this evidence.
@@ -431,7 +465,8 @@ void DiskFaults::read_all_logs() {
     if (replica == nullptr) continue;
     const storage::PartitionLog& log = *replica->log();
     std::vector<Offset> starts = {log.log_start_offset()};
-    for (const StoredSegment& segment : target_on(node, partition).files.segments) {
+    const ReplicaFiles files = target_on(node, partition).files;
+    for (const StoredSegment& segment : files.segments) {
       if (segment.base_offset > starts.front()) starts.push_back(segment.base_offset);
       if (!segment.batches.empty()) starts.push_back(segment.batches.back().next_offset);
     }

@@ -50,6 +50,8 @@ class DiskFaults {
   void free_all_space() { full_until_.clear(); }
 
   bool has_damage(NodeId node);
+  // The offsets, leader epochs and positions of the valid batches in its damaged replicas.
+  std::string describe_damage(NodeId node);
   bool has_damage_besides(NodeId node);
   // Whether other replicas hold every intact batch that this one has.
   bool is_dispensable(NodeId node, const TopicPartition& partition);
@@ -72,6 +74,7 @@ class DiskFaults {
   bool is_damaged(NodeId node, const TopicPartition& partition);
   bool is_any_peer_damaged(const Target& target);
   bool have_copies(const Target& target, const std::vector<StoredBatch>& batches);
+  bool borders_on_gap(const Target& target, const std::vector<StoredBatch>& batches);
   bool may_destroy(const Target& target, const StoredSegment& segment, std::int64_t from, std::int64_t to);
   bool is_checkpointed_beyond(const Target& target, Offset offset);
   void note(const Target& target, const char* kind, const std::string& what);

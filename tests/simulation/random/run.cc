@@ -223,7 +223,10 @@ class Run {
       };
       if (run_until(is_repaired, {2'000})) continue;
       faults_.restart(node);
-      if (!expect(is_repaired, fmt::format("the files of broker {} stay damaged", node))) return false;
+      if (run_until(is_repaired, kRecoveryTimeout)) continue;
+      world_.history.violated(Invariant::cluster_recovers,
+                              fmt::format("the files of broker {} stay damaged{}", node, disks_.describe_damage(node)));
+      return false;
     }
     return settle();
   }

@@ -139,6 +139,19 @@ Result<void> FollowerLog::allow_compacted(storage::PartitionLog& log, const Chec
   return Error{Errc::closed, "its directory was removed"};
 }
 
+// A leader under a controller from a backup writes lower epochs than its log already has.
+Result<void> FollowerLog::allow_unordered(storage::PartitionLog& log, const CheckedRecords& checked) {
+  std::int32_t previous = log.last_record_epoch().value_or(LeaderEpoch{-1}).value;
+  Offset end{0};
+  for (const storage::BatchToAppend& batch : checked.accepted.batches) {
+    if (batch.info.leader_epoch < previous) end = next(batch.info.last_offset);
+    previous = batch.info.leader_epoch;
+  }
+  if (end == Offset{0} || !log.integrity().is_watched() || context_.fs == nullptr) return {};
+  return log.integrity().save(*context_.fs, log.directory(),
+                              [&](storage::ReplicaHealth& health) { health.add({.unordered_below = end}); });
+}
+
 Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords& checked,
                                 Offset leader_high_watermark) {
   // The last free space is kept for the metadata log and the coordinators, as on a leader.
@@ -147,6 +160,7 @@ Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords
   }
   if (checked.restart_at) TRY(restart(log, *checked.restart_at, "the log start lies inside the leader's first batch"));
   TRY(allow_compacted(log, checked, leader_high_watermark));
+  TRY(allow_unordered(log, checked));
   const storage::AppendResult result = log.append_replicated(checked.accepted);
   if (result.fault == storage::AppendFault::none) return {};
   return result.error.value_or(Error{Errc::invalid, "the log end has moved during the fetch"});
@@ -158,7 +172,7 @@ Result<bool> FollowerLog::truncate_diverged(const storage::EpochEndOffset& diver
   return change_position([&](storage::PartitionLog& log) {
     const Offset offset = truncation_offset(diverging, log.end_offset_for_epoch(diverging.epoch), log.log_end_offset());
     // A leader that copied a compacted log has never seen an epoch whose records the cleaner had all removed.
-    const bool may_be_compacted = log.config().cleanup_compact && diverging.end_offset >= log.log_end_offset();
+    const bool may_be_compacted = log.config().cleanup_compact && diverging.end_offset >= log.high_watermark();
     return truncate(log, offset,
                     fmt::format("the logs have diverged; epoch {} ends at offset {} on the leader", diverging.epoch,
                                 diverging.end_offset),

@@ -70,12 +70,12 @@ void refill_from(const StepPtr& step, storage::LogTip tip, std::size_t index,
   const std::vector<PeerReplica>& peers = step->peers.replicas;
   // A follower's uncommitted records may be about to be replaced.
   const auto is_usable = [&](const PeerReplica& peer) {
-    return peer.is_leader || (!step->has_leader && peer.tip >= tip);
+    return peer.is_leader || (!step->has_leader && !peer.has_diverged && (peer.tip >= tip || step->has_diverged));
   };
   while (index < peers.size() && !is_usable(peers[index])) ++index;
   if (index == peers.size()) return otherwise(*step);
   const PeerReplica& peer = peers[index];
-  replace_log(step, peer, peer.tip.end < tip.end ? OldLog::may_have_more : OldLog::is_covered,
+  replace_log(step, peer, peer.tip.end < tip.end || step->has_diverged ? OldLog::may_have_more : OldLog::is_covered,
               [step, tip, index, peer, otherwise](const CopiedRange& copied) {
                 if (copied.end == CopiedRange::End::complete) return step->done(replacement_outcome(peer, copied));
                 if (copied.end == CopiedRange::End::peer_failed) step->peers.silence = copied.problem;
@@ -95,10 +95,9 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
     const std::vector<PeerReplica>& peers = step_->peers.replicas;
     committed_end_ = std::max(step_->log->health().committed_end, step_->log->checkpoints().high_watermark);
     for (const PeerReplica& peer : peers) committed_end_ = std::max(committed_end_, peer.high_watermark);
-    const auto best = std::ranges::max_element(peers, {}, &PeerReplica::tip);
-    // A higher epoch does not prove a later log if ours has epochs that are out of order.
-    const bool is_peer_better = best != peers.end() && best->tip > tip_ &&
-                                (step_->log->health().unordered_below == Offset{0} || best->tip.end > tip_.end);
+    // The peers are in the order of their logs.
+    const auto best = std::ranges::find(peers, false, &PeerReplica::has_diverged);
+    const bool is_peer_better = best != peers.end() && (best->tip > tip_ || step_->has_diverged);
     end_ = is_peer_better ? best->tip.end : tip_.end;
     const bool shows_loss = end_ < committed_end_ || tip_.end < step_->log->checkpoints().recovery_point;
     if (!step_->has_heard_all() && (!step_->is_impatient || shows_loss)) {
@@ -114,6 +113,7 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
     if (!is_peer_better && !step_->log->health().has_evidence()) return finish({});
     if (!is_peer_better) return finish({.text = fmt::format("no replica has more than its {} offsets", tip_.end)});
     best_ = *best;
+    if (step_->has_diverged) return replace(OldLog::may_have_more);
     if (tip_.epoch < 0 || best_.log_start >= tip_.end) return replace(OldLog::is_covered);
     step_->client.read(best_, tip_.end - OffsetDelta{1},
                        [self = shared_from_this()](const Result<PeerBatches>& read) { self->on_common_batch(read); });
@@ -177,15 +177,19 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
 }  // namespace
 
 void refill_log(RepairStep step, const std::function<void(const RepairStep&)>& otherwise) {
-  const Result<storage::LogTip> tip = step.log->tip();
-  if (!tip) return step.done(tip.error());
-  refill_from(std::make_shared<RepairStep>(std::move(step)), *tip, 0, otherwise);
+  mark_diverged_logs(std::move(step), [otherwise](RepairStep marked) {
+    const Result<storage::LogTip> tip = marked.log->tip();
+    if (!tip) return marked.done(tip.error());
+    refill_from(std::make_shared<RepairStep>(std::move(marked)), *tip, 0, otherwise);
+  });
 }
 
 void complete_log(RepairStep step) {
-  const Result<storage::LogTip> tip = step.log->tip();
-  if (!tip) return step.done(tip.error());
-  std::make_shared<LogCompletion>(std::move(step), *tip)->start();
+  mark_diverged_logs(std::move(step), [](RepairStep marked) {
+    const Result<storage::LogTip> tip = marked.log->tip();
+    if (!tip) return marked.done(tip.error());
+    std::make_shared<LogCompletion>(std::move(marked), *tip)->start();
+  });
 }
 
 }  // namespace cordwood::broker

@@ -180,6 +180,7 @@ void LogRepairer::ask_peers(const Round& round, std::function<void(RepairStep)> 
           .is_compacted = round.config.cleanup_compact,
           .accepts_loss = jobs_.at(round.partition).history.accepts_loss,
           .is_impatient = !round.log->health().has_evidence() && !is_within_grace(jobs_.at(round.partition)),
+          .counts_as_complete = counts_as_complete(round.state, context_.config.node_id),
           .done = [this, round](const Result<RepairOutcome>& outcome) { on_outcome(round, outcome); }});
   });
 }

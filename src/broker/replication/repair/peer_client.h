@@ -31,6 +31,7 @@ struct PeerReplica {
   Offset high_watermark;
   storage::LogTip tip;
   bool has_corrupt_tip = false;  // its epoch is then unknown
+  bool has_diverged = false;     // from the committed log; see mark_diverged_logs()
 };
 
 struct PeerSurvey {

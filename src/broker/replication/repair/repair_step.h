@@ -36,6 +36,8 @@ struct RepairStep {
   bool is_compacted = false;
   bool accepts_loss = false;  // the replicas that did not respond count as having nothing
   bool is_impatient = false;  // they also do for a log that is only unproven
+  bool counts_as_complete = false;  // for the controller
+  bool has_diverged = false;  // see mark_diverged_logs()
   std::function<void(Result<RepairOutcome>)> done;
 
   bool has_heard_all() const { return peers.silence.empty() || accepts_loss; }
@@ -47,6 +49,9 @@ void fill_hole(RepairStep step, const storage::Hole& hole);
 void confirm_epochs(RepairStep step, const storage::Hole& hole, std::function<void(RepairStep)> otherwise);
 // Removes the hole and all that follows it. It needs no peer.
 Result<RepairOutcome> cut_at_hole(io::FileSystem& fs, storage::HeldLog& log, const storage::Hole& hole);
+// Marks the logs, ours among them, that are known to end with records which were never committed. The leader epoch of
+// the last batch does not show that: a later leader may have committed older records without writing one of its own.
+void mark_diverged_logs(RepairStep step, std::function<void(RepairStep)> then);
 // Replaces the whole log by that of the leader or, without one, of a replica that is at least as long. It calls
 // `otherwise` if there is none that can be read to its end.
 void refill_log(RepairStep step, const std::function<void(const RepairStep&)>& otherwise);
