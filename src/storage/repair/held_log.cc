@@ -199,6 +199,11 @@ Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
       found.holes.back().epoch_after = TRY(first_epoch_from(*next_base));
     }
   }
+  // A search for the tip, or a read for another replica, may be the first to meet a hole.
+  const auto suspect = state.suspect_offsets.lower_bound(base);
+  if (!found.holes.empty() && (suspect == state.suspect_offsets.end() || (next_base && *suspect >= *next_base))) {
+    add_faults({.suspect_offsets = {base}, .cause = segment_file_name(base, kLogSuffix) + " is corrupt"});
+  }
   return &surveys_.emplace(base, std::move(found)).first->second;
 }
 

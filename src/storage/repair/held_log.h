@@ -109,7 +109,7 @@ class HeldLog {
   // Trusts the batches of a hole that has `whole_until`.
   Result<void> accept_epochs(const Hole& hole);
 
-  // They are saved with the next change. No other thread may be changing the log.
+  // They are saved with the next change.
   void add_faults(const ReplicaHealth& faults);
   void advance_log_start(Offset offset);
   // Declares the replica complete as it is.

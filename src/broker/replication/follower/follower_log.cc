@@ -45,7 +45,8 @@ FollowerPosition FollowerLog::position() const {
 
 Result<void> FollowerLog::prepare() {
   const storage::PartitionLog& current = *partition_->log();
-  if (current.config().cleanup_compact && current.integrity().complete_at() == TimestampMs{0}) {
+  const bool is_empty = current.log_start_offset() == current.log_end_offset();
+  if (current.config().cleanup_compact && !is_empty && current.integrity().complete_at() == TimestampMs{0}) {
     current.integrity().set_complete_at(time_of_last_append(current));
   }
   if (current.last_record_epoch() || current.high_watermark() >= current.log_end_offset()) return {};
@@ -64,13 +65,12 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
       check_fetched_records(records, {current.log_start_offset(), current.log_end_offset()}, leader_epoch_);
   const Result<void> changed =
       partition_->change_as_follower(leader_epoch_, [&](storage::PartitionLog& log) -> Result<void> {
-        const bool was_empty = log.log_start_offset() == log.log_end_offset();
+        if (log.log_start_offset() == log.log_end_offset()) empty_at_ = context_.clock.now();
         Result<void> written =
             checked.accepted.batches.empty() ? Result<void>() : write(log, checked, leader_high_watermark);
         if (!written && written.error().code != Errc::no_space) return written;
         if (!written) log.integrity().notify(storage::LogIntegrity::Event::append_found_no_space);
-        if (was_empty || log.log_end_offset() >= leader_high_watermark)
-          log.integrity().set_complete_at(context_.clock.now());
+        if (has_all_committed(leader_high_watermark, records)) log.integrity().set_complete_at(context_.clock.now());
         // Deleting records is how a full follower gets space again.
         TRY(follow_log_start(log, std::min(leader_log_start, log.set_high_watermark(leader_high_watermark))));
         return written;
@@ -90,12 +90,18 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
 }
 
 // A new leader's high watermark may lag behind what its predecessor committed. A record of its epoch lies beyond that.
+bool FollowerLog::has_all_committed(Offset leader_high_watermark, BytesView records) const {
+  const storage::PartitionLog& log = *partition_->log();
+  if (log.log_end_offset() < leader_high_watermark) return false;
+  return records.empty() || log.last_record_epoch() == leader_epoch_;
+}
+
 bool FollowerLog::awaits_empty_response(Offset leader_high_watermark, BytesView records) {
   const storage::PartitionLog& log = *partition_->log();
   storage::LogIntegrity& integrity = log.integrity();
-  if (!integrity.is_short() || integrity.has_caught_up() || log.log_end_offset() < leader_high_watermark) return false;
-  if (records.empty() || log.last_record_epoch() == leader_epoch_) integrity.note_caught_up();
-  return !integrity.has_caught_up();
+  if (!integrity.is_short() || integrity.has_caught_up()) return false;
+  if (has_all_committed(leader_high_watermark, records)) integrity.note_caught_up();
+  return !integrity.has_caught_up() && log.log_end_offset() >= leader_high_watermark;
 }
 
 Result<void> FollowerLog::follow_log_start(storage::PartitionLog& log, Offset start) {
@@ -123,7 +129,7 @@ Result<void> FollowerLog::allow_compacted(storage::PartitionLog& log, const Chec
   if ((gap_end == Offset{0} && !lacks_records) || !integrity.is_watched() || context_.fs == nullptr) return {};
   const storage::LogConfig config = log.config();
   if (config.cleanup_compact && log.log_start_offset() < log.log_end_offset() &&
-      context_.clock.now() - integrity.complete_at() >= config.delete_retention_ms) {
+      context_.clock.now() - std::max(integrity.complete_at(), empty_at_) >= config.delete_retention_ms) {
     integrity.report({.is_stale = true, .cause = "it has been behind for longer than delete.retention.ms"});
     return Error{Errc::closed, "its log must be copied again"};
   }

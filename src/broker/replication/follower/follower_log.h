@@ -54,6 +54,7 @@ class FollowerLog {
   // What can explain a truncation below the high watermark.
   enum class Cause : std::uint8_t { election, election_or_compaction };
 
+  bool has_all_committed(Offset leader_high_watermark, BytesView records) const;
   Result<bool> change_position(const std::function<Result<void>(storage::PartitionLog&)>& change);
   // These run inside Partition::change_as_follower().
   Result<void> write(storage::PartitionLog& log, const CheckedRecords& checked, Offset leader_high_watermark);
@@ -73,6 +74,8 @@ class FollowerLog {
   const NodeId leader_;
   const LeaderEpoch leader_epoch_;
   std::optional<FollowerTruncation> last_truncation_;
+  // When the copy of this leader's log began. Another leader may have removed a tombstone whose value this one still has.
+  TimestampMs empty_at_{0};
   std::optional<Offset> saved_log_start_;  // set while the log's own is higher
 };
 

@@ -55,7 +55,8 @@ class DivergenceSearch : public std::enable_shared_from_this<DivergenceSearch> {
   // Before its loss, this log had every committed record.
   void add_own_anchors() {
     if (step_.has_diverged || !step_.counts_as_complete || step_.log->health().may_diverge) return;
-    if (tip_.epoch >= 0) anchors_.push_back({tip_.end - OffsetDelta{1}, tip_.epoch});
+    const Offset last = tip_.end - OffsetDelta{1};
+    if (const std::optional<std::int32_t> epoch = own_epoch_at(last)) anchors_.push_back({last, *epoch});
     const std::vector<storage::EpochEntry> epochs = step_.log->epochs();
     if (epochs.size() > 1 && epochs.back().start_offset > tip_.end) {
       anchors_.push_back({epochs.back().start_offset - OffsetDelta{1}, std::prev(epochs.end(), 2)->epoch.value});

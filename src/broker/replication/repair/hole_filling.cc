@@ -100,7 +100,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   // it.
   CopyRange range_for(const PeerReplica& peer) const {
     const auto belongs = [this, peer](const storage::BatchInfo& batch) {
-      if (batch.last_offset < takes_any_below_) return true;
+      const bool is_unknown_epoch = epochs_.empty() || epochs_.back().epoch.value < batch.leader_epoch;
+      if (is_unknown_epoch && batch.last_offset < takes_any_below_) return true;
       const auto after = std::ranges::upper_bound(epochs_, batch.base_offset, {}, &storage::EpochEntry::start_offset);
       return peer.is_leader || batch.last_offset < peer.high_watermark || batch.leader_epoch == hole_.epoch_after ||
              (after != epochs_.begin() && std::prev(after)->epoch.value == batch.leader_epoch);
@@ -177,12 +178,14 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     }
     if (!step_.has_heard_all()) return wait();
     // We know that our batch was committed, but not its epoch. If any replica still has it, it is this one.
-    if (has_other_batch_ && epochs_.empty() && cursor_ < committed_end && takes_any_below_ < committed_end) {
+    if (has_other_batch_ && cursor_ < committed_end && takes_any_below_ < committed_end) {
       takes_any_below_ = committed_end;
       return fill_from(0);
     }
     if (is_gap_compacted_) return skip_to(std::min(next_, to_));
     if ((next_ == Offset{INT64_MAX} || has_other_batch_) && cursor_ >= committed_end) return cut();
+    // Followers could never reach the end of a log that ends with a gap.
+    if (next_ >= to_ && hole_.epoch_before >= 0 && hole_.epoch_after == INT32_MAX) return cut();
     if (!may_accept_gap()) return;
     if (!lost_from_) lost_from_ = cursor_;
     lost_to_ = ++gaps_ > kMaxFruitlessGaps ? to_ : std::min(next_, to_);

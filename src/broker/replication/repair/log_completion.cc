@@ -188,6 +188,8 @@ void complete_log(RepairStep step) {
   mark_diverged_logs(std::move(step), [](RepairStep marked) {
     const Result<storage::LogTip> tip = marked.log->tip();
     if (!tip) return marked.done(tip.error());
+    // The next round fills the hole that has just been found.
+    if (marked.log->health().needs_repair()) return marked.done(RepairOutcome());
     std::make_shared<LogCompletion>(std::move(marked), *tip)->start();
   });
 }
