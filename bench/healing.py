@@ -131,7 +131,9 @@ def main() -> None:
     with tempfile.TemporaryDirectory(dir=BUILD) as folder:
         if args.turns:
             measure_scrubbing(Path(folder), args)
-        print(f"\n{'partition, MB':20}{'transferred, MB':20}{'ratio to a segment':20}{'ratio to the partition':24}seconds")
+        print(
+            f"\n{'partition, MB':20}{'transferred, MB':20}{'ratio to a segment':20}{'ratio to the partition':24}seconds"
+        )
         cluster = ClusterPeer(CORDWOOD, Path(folder) / "cluster", JVM)
         with cluster:
             for megabytes in (100, 1000):

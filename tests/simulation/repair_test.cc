@@ -338,7 +338,8 @@ TEST_F(RepairTest, ACorruptTimestampDoesNotMakeASegmentExpire) {
 
 // --- leader epochs ---
 
-// Offsets 6 and 7 have a higher leader epoch than the later ones, as in a log that has outlived its controller's metadata.
+// Offsets 6 and 7 have a higher leader epoch than the later ones, as in a log that has outlived its controller's
+// metadata.
 class UnorderedEpochs : public RepairTest, public testing::WithParamInterface<When> {
  protected:
   void SetUp() override {

@@ -91,7 +91,8 @@ class CompactedLoss : public CompactedRepairTest,
 TEST_P(CompactedLoss, IsNotTakenForCompaction) {
   const auto [loss, compaction, stop] = GetParam();
   const auto run_cleaner = [this](bool is_on) {
-    for (const int node : {1, 2, 3}) cluster_.machine(node).config().given["log.cleaner.enable"] = fmt::to_string(is_on);
+    for (const int node : {1, 2, 3})
+      cluster_.machine(node).config().given["log.cleaner.enable"] = fmt::to_string(is_on);
   };
   stop_all();
   run_cleaner(compaction == Compaction::before_the_loss);

@@ -57,7 +57,10 @@ Result<void> read_held_log(storage::HeldLog& log, Offset from, ByteVector& batch
   }
   storage::HeldLog::Read read = TRY(log.read(from));
   // It may exceed the log end. The other replica learns from it how much was committed.
-  into.high_watermark = std::max(log.checkpoints().high_watermark, log.health().committed_end).value;
+  // The reader takes our batches below it for committed.
+  const storage::ReplicaHealth health = log.health();
+  into.high_watermark =
+      std::max(log.checkpoints().high_watermark, health.may_diverge ? Offset{0} : health.committed_end).value;
   into.log_start_offset = start.value;
   if (read.hole_end && from < end) {
     into.error_code = ErrorCode::CORRUPT_MESSAGE;

@@ -60,8 +60,8 @@ Result<std::unique_ptr<SimulatedCluster>> SimulatedCluster::create(const Cluster
   for (const NodeId node : nodes) {
     Config config = TRY(node_config(options, node, cluster_id, cluster->journal_));
     const auto program = node == kController ? Machine::Program::controller : Machine::Program::broker;
-    cluster->machines_[node] =
-        std::make_unique<Machine>(cluster->scheduler_, cluster->network_, cluster->journal_, std::move(config), program);
+    cluster->machines_[node] = std::make_unique<Machine>(cluster->scheduler_, cluster->network_, cluster->journal_,
+                                                         std::move(config), program);
   }
   return cluster;
 }

@@ -28,8 +28,7 @@ Result<BytesView> read_checked_batch(ForwardReader& reader, FilePosition positio
 }  // namespace
 
 Result<std::optional<BatchFault>> BatchVerifier::verify(const ByteSource& file, FilePosition& position,
-                                                        FilePosition stop, FilePosition end,
-                                                        const Visitor& visit) {
+                                                        FilePosition stop, FilePosition end, const Visitor& visit) {
   ForwardReader reader(file, end);
   while (position < std::min(stop, end)) {
     const Result<BytesView> bytes = read_checked_batch(reader, position);

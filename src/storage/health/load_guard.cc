@@ -22,7 +22,8 @@ Result<void> LoadGuard::check_unopened(Offset log_start_checkpoint) {
   const std::vector<io::DirectoryEntry> entries = TRY(fs_.list(directory_));
   const auto epochs = read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint));
   const bool has_epochs = epochs && !epochs->empty();
-  TRY(check_files(entries, log_start_checkpoint, has_epochs ? std::optional(epochs->front().start_offset) : std::nullopt));
+  TRY(check_files(entries, log_start_checkpoint,
+                  has_epochs ? std::optional(epochs->front().start_offset) : std::nullopt));
   return Error{Errc::corrupt, health_.cause};
 }
 

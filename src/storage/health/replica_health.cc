@@ -118,7 +118,8 @@ Result<ReplicaHealth> read_replica_health(io::FileSystem& fs, const io::Path& pa
   if (!bytes && bytes.error().code == Errc::not_found) return ReplicaHealth();
   if (!bytes && bytes.error().code != Errc::limit) return bytes.error();
   const std::optional<ReplicaHealth> health = bytes ? parse_replica_health(as_text(*bytes)) : std::nullopt;
-  return health.value_or(ReplicaHealth{.is_short = true, .cause = fmt::format("{} is malformed", kReplicaHealthFile), .may_diverge = true});
+  return health.value_or(ReplicaHealth{
+      .is_short = true, .cause = fmt::format("{} is malformed", kReplicaHealthFile), .may_diverge = true});
 }
 
 Result<void> write_replica_health(io::FileSystem& fs, const io::Path& partition_directory,

@@ -91,7 +91,8 @@ class SurveyBuilder {
     const bool may_follow_gap = batch.magic < 2 || batch.base_offset <= rules_.sparse_below;
     if (is_possible && following != nullptr) {
       // Either of two batches that are out of order may be the wrong one.
-      const bool offsets_clash = !continues && (may_follow_gap || is_within_reach(batch)) && is_in_range(*following) && following->base_offset <= batch.last_offset;
+      const bool offsets_clash = !continues && (may_follow_gap || is_within_reach(batch)) && is_in_range(*following) &&
+                                 following->base_offset <= batch.last_offset;
       const bool epochs_clash =
           batch.magic == 2 && has_possible_epoch(*following) && !rules_.allows_epoch(*following, batch.leader_epoch);
       contradicts_next_ = offsets_clash || epochs_clash;
@@ -111,7 +112,8 @@ class SurveyBuilder {
     hole_.whole_until = is_in_sequence ? std::optional(next(batch.last_offset)) : std::nullopt;
     if (hole_.first_doubtful.size() < 2) hole_.first_doubtful.push_back(batch);
     hole_.doubtful_bytes += batch.size;
-    doubtful_offsets_ += OffsetDelta{std::clamp<std::int64_t>((batch.last_offset - batch.base_offset).value, 0, INT32_MAX) + 1};
+    doubtful_offsets_ +=
+        OffsetDelta{std::clamp<std::int64_t>((batch.last_offset - batch.base_offset).value, 0, INT32_MAX) + 1};
     if (is_possible) hole_.doubtful_end = std::max(hole_.doubtful_end, next(batch.last_offset));
   }
 
@@ -154,7 +156,7 @@ class SurveyBuilder {
   const std::optional<Offset> next_base_;
   const SequenceRules rules_;
   SegmentSurvey survey_;
-  Hole hole_;  // what has followed the last trusted batch
+  Hole hole_;                        // what has followed the last trusted batch
   OffsetDelta doubtful_offsets_{0};  // how many its doubtful batches span
   std::optional<BatchInfo> held_;
   std::int32_t epoch_ = -1;

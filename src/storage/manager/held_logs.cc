@@ -66,9 +66,8 @@ void HeldLogs::on_opened(const RegisteredLog& entry) const {
   const Offset active_base = log.segment_list()->back()->base_offset();
   // The records that will take the place of the lost ones have not been compacted.
   if (log.integrity().is_short()) parts_.cleaner.truncated(log.partition(), entry.directory, active_base);
-  log.integrity().update([&](ReplicaHealth& health) {
-    health.compacted_below = std::min(health.compacted_below, log.log_end_offset());
-  });
+  log.integrity().update(
+      [&](ReplicaHealth& health) { health.compacted_below = std::min(health.compacted_below, log.log_end_offset()); });
   list_clean_segments(*env_.fs, log, parts_.cleaner.checkpoint(entry.directory, log.partition()).value_or(Offset{0}));
 }
 
@@ -87,7 +86,22 @@ std::shared_ptr<HeldLog> HeldLogs::make_held(const PendingLog& pending, ReplicaH
                                  .checkpoints = {or_zero(pending.log_start), or_zero(pending.high_watermark),
                                                  or_zero(pending.recovery_point), cleaned_below(pending)},
                                  .max_epoch = max_epoch,
-                                 .forget_cleaning_from = forget_cleaning});
+                                 .forget_cleaning_from = forget_cleaning,
+                                 .save_log_start = [this, partition = pending.partition](Offset start) {
+                                   return save_log_start(partition, start);
+                                 }});
+}
+
+Result<void> HeldLogs::save_log_start(const TopicPartition& partition, Offset start) const {
+  const PendingLogPtr old = parts_.pending.find(partition);
+  if (!old || start <= old->log_start.value_or(Offset{0})) return {};
+  const PendingLogPtr replacement =
+      pending_like(*old, {start, old->high_watermark.value_or(Offset{0}), old->recovery_point.value_or(Offset{0})});
+  replacement->held = old->held;
+  parts_.pending.put(replacement);
+  Result<void> saved = parts_.checkpoints.checkpoint(old->directory, CheckpointFiles::all);
+  if (!saved) parts_.pending.put(old);
+  return saved;
 }
 
 void HeldLogs::hold_unopened(PendingLog& pending, const LoadGuard& guard) {
@@ -181,7 +195,8 @@ Result<void> HeldLogs::open(HeldLog& held, const LogConfig& config, std::optiona
     return Error{Errc::closed, fmt::format("{} is offline", held.directory())};
   }
   const HeldLog::Checkpoints now = held.checkpoints();
-  const bool has_kept_its_place = now.log_start == old->log_start.value_or(Offset{0}) && now.high_watermark >= old->high_watermark &&
+  const bool has_kept_its_place = now.log_start == old->log_start.value_or(Offset{0}) &&
+                                  now.high_watermark >= old->high_watermark &&
                                   entry->log->log_end_offset() >= std::max(old->recovery_point, old->high_watermark);
   // The log may be shorter than its old entries say. On a full disk, the next start takes it for short again.
   if (!has_kept_its_place) parts_.checkpoints.checkpoint(entry->directory, CheckpointFiles::all).has_value();

@@ -44,6 +44,7 @@ class HeldLogs {
  private:
   std::shared_ptr<HeldLog> make_held(const PendingLog& pending, ReplicaHealth health, bool is_saved,
                                      std::optional<LeaderEpoch> max_epoch) const;
+  Result<void> save_log_start(const TopicPartition& partition, Offset start) const;
   Result<void> open(HeldLog& held, const LogConfig& config, std::optional<LeaderEpoch> leader_epoch);
 
   const LogEnvironment env_;

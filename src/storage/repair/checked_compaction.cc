@@ -6,9 +6,9 @@
 #include <cstddef>
 #include <memory>
 
+#include "storage/directory_files.h"
 #include "storage/health/log_integrity.h"
 #include "storage/repair/segment_scrub.h"
-#include "storage/directory_files.h"
 #include "storage/segment/segment.h"
 #include "storage/segment/segment_file_name.h"
 

@@ -58,6 +58,7 @@ HeldLog::HeldLog(io::FileSystem& fs, Options options)
       partition_(std::move(options.partition)),
       directory_(std::move(options.directory)),
       forget_cleaning_from_(std::move(options.forget_cleaning_from)),
+      save_log_start_(std::move(options.save_log_start)),
       own_max_epoch_(options.max_epoch),
       health_(std::move(options.health)),
       is_health_saved_(options.is_health_saved),
@@ -264,13 +265,18 @@ Result<Offset> HeldLog::log_start() {
   return std::max(checkpoints().log_start, segments_->empty() ? Offset{0} : *segments_->begin());
 }
 
-Result<LogTip> HeldLog::find_tip() {
-  LogTip tip{.end = segments_->empty() ? checkpoints().log_start : *segments_->rbegin()};
+Result<std::optional<LogTip>> HeldLog::find_last_batch() {
   for (const Offset base : std::vector(segments_->rbegin(), segments_->rend())) {
     const SegmentSurvey& found = *TRY(survey(base));
-    if (!found.runs.empty()) return LogTip{found.runs.back().last_epoch, std::max(tip.end, found.end_offset)};
+    if (!found.runs.empty()) return std::optional(LogTip{found.runs.back().last_epoch, found.end_offset});
   }
-  return tip;
+  return std::optional<LogTip>();
+}
+
+Result<LogTip> HeldLog::find_tip() {
+  const Offset last_base = segments_->empty() ? checkpoints().log_start : *segments_->rbegin();
+  const LogTip last = TRY(find_last_batch()).value_or(LogTip());
+  return LogTip{last.epoch, std::max(last.end, last_base)};
 }
 
 Result<LogTip> HeldLog::tip() {
@@ -296,6 +302,15 @@ Result<bool> HeldLog::may_hide_transactions(const Hole& hole) {
 Result<HeldLog::Read> HeldLog::read(Offset from) {
   const MutexLock lock(files_mu_);
   TRY(prepare());
+  Result<Read> read = read_surveyed(from);
+  const bool is_sound = read && (read->batches.empty() || split_replicated_batches(read->batches).is_valid);
+  if (is_sound || (!read && read.error().code != Errc::corrupt)) return read;
+  // The file has changed since its survey.
+  surveys_.clear();
+  return read_surveyed(from);
+}
+
+Result<HeldLog::Read> HeldLog::read_surveyed(Offset from) {
   auto first = segments_->upper_bound(from);
   if (first == segments_->begin())
     return Read{.hole_end = first == segments_->end() ? std::nullopt : std::optional(*first)};
@@ -380,8 +395,12 @@ Result<void> HeldLog::commit(const Change& change) {
     replaced.insert(hole->segment);
   }
   if (replaces_all) TRY(note_lost_end());
+  // The change may leave out records because they are deleted.
+  TRY(save_log_start_(checkpoints().log_start));
   if (!change.is_identical) forget_cleaning_from_(replaces_all ? Offset{0} : from);
-  if (change.is_short) TRY(update_health([](ReplicaHealth& health) { health.is_short = true; }));
+  TRY(update_health([&](ReplicaHealth& health) {
+    health.add({.is_stale = change.is_stale, .is_short = change.is_short, .cause = health.cause});
+  }));
   if (staged_->hole) TRY(forget_impossible_epochs(fs_, directory_, *staged_->hole));
   // A hole at the end of a segment reaches up to the next one.
   const auto following = segments_->upper_bound(from);
@@ -405,10 +424,12 @@ Result<void> HeldLog::commit(const Change& change) {
 // The replacement removes the evidence of a lost end. Beyond that end, the new log may have other records than those
 // that were committed.
 Result<void> HeldLog::note_lost_end() {
-  const Offset end = TRY(find_tip()).end;
   const Checkpoints known = checkpoints();
+  const std::optional<LogTip> last_batch = TRY(find_last_batch());
+  const Offset end = last_batch ? last_batch->end : known.log_start;
   const SegmentSurvey* last = segments_->empty() ? nullptr : TRY(survey(*segments_->rbegin()));
-  const bool is_torn = last == nullptr || (!last->holes.empty() && !last->holes.back().to);
+  const bool is_torn =
+      last == nullptr || end < *segments_->rbegin() || (!last->holes.empty() && !last->holes.back().to);
   if (!is_torn && !health().is_short && std::max(known.high_watermark, known.recovery_point) <= end) return {};
   const ReplicaHealth faults{.is_short = true,
                              .committed_end = known.high_watermark,

@@ -50,6 +50,7 @@ class HeldLog {
     std::optional<LeaderEpoch> max_epoch;  // of the batches that the log has now, if that is known
     // Must durably lower the cleaner's checkpoint. Otherwise records that were never compacted would count as clean.
     std::function<void(Offset)> forget_cleaning_from;
+    std::function<Result<void>(Offset)> save_log_start;  // durably, if it has moved
   };
 
   HeldLog(io::FileSystem& fs, Options options);
@@ -101,6 +102,7 @@ class HeldLog {
     Offset unordered_end{0};    // of the last of them whose leader epoch is lower than that before it
     bool is_identical = false;  // they are the very batches that the log had
     bool is_short = false;      // the replica must not count as complete afterwards
+    bool is_stale = false;      // the whole log must be copied afterwards
   };
   Result<void> commit(const Change& change);
   Result<void> discard();
@@ -133,6 +135,8 @@ class HeldLog {
   Result<const SegmentSurvey*> survey(Offset base) REQUIRES(files_mu_);
   Result<std::int32_t> first_epoch_from(Offset base) REQUIRES(files_mu_);
   std::optional<Hole> missing_start() REQUIRES(files_mu_);
+  Result<Read> read_surveyed(Offset from) REQUIRES(files_mu_);
+  Result<std::optional<LogTip>> find_last_batch() REQUIRES(files_mu_);
   Result<LogTip> find_tip() REQUIRES(files_mu_);
   Result<void> note_lost_end() REQUIRES(files_mu_);
   Result<void> install(std::set<Offset> replaced, std::optional<Offset> outdated_from) REQUIRES(files_mu_);
@@ -143,6 +147,7 @@ class HeldLog {
   const TopicPartition partition_;
   const io::Path directory_;
   const std::function<void(Offset)> forget_cleaning_from_;
+  const std::function<Result<void>(Offset)> save_log_start_;
   std::atomic<bool> is_abandoned_ = false;
 
   Mutex files_mu_;  // held across I/O, and taken before mu_

@@ -97,10 +97,11 @@ std::string DiskFaults::describe_damage(NodeId node) {
     if (!is_damaged(node, partition)) continue;
     const ReplicaFiles files = target_on(node, partition).files;
     for (const StoredSegment& segment : files.segments) {
-      text += fmt::format("\n{}.log has {} bytes:", segment.stem, segment.size);
+      text += fmt::format("broker{} {}.log has {} bytes:", node, segment.stem, segment.size);
       for (const StoredBatch& batch : segment.batches) {
         text += fmt::format(" {}-{}/{}@{}", batch.base_offset, batch.next_offset, batch.leader_epoch, batch.position);
       }
+      text += '\n';
     }
   }
   return text;

@@ -3,7 +3,8 @@
 // It keeps within what Kafka guarantees with min.insync.replicas=2 and eligible leader replicas (KIP-966). A broker is
 // suspect from an unclean stop until it is back in all of its ISRs. Any number of brokers may be suspect after kill -9.
 // A broker that has lost data, through a power cut or a new disk, is the only suspect.
-// A single node loses power only if it flushes every write. Runs with disk faults have further rules; see disk_faults.h.
+// A single node loses power only if it flushes every write. Runs with disk faults have further rules; see
+// disk_faults.h.
 #pragma once
 
 #include <cstdint>

@@ -97,9 +97,10 @@ Offset History::fetched(const TopicPartition& partition, NodeId broker, Offset f
       const WriteId id = std::stoul(delivered.value);
       const std::optional<TransactionId> owner = writes_.at(id).transaction;
       if (!owner || transaction(*owner).is_commit_requested) continue;
-      violated(Invariant::only_committed_is_read,
-               fmt::format("broker {} delivered {} at offset {} before any request to commit it, in a fetch from {} to {}",
-                           broker, describe(id), delivered.offset, from, end));
+      violated(
+          Invariant::only_committed_is_read,
+          fmt::format("broker {} delivered {} at offset {} before any request to commit it, in a fetch from {} to {}",
+                      broker, describe(id), delivered.offset, from, end));
     }
     history.committed_reads.push_back(std::move(read));
   }

@@ -97,9 +97,7 @@ ClusterOptions options_for(std::uint64_t seed) {
 class Run {
  public:
   Run(std::uint64_t seed, PlantedBug bug)
-      : seed_(seed),
-        bug_(bug),
-        cluster_(SimulatedCluster::create(options_for(seed)).value()) {
+      : seed_(seed), bug_(bug), cluster_(SimulatedCluster::create(options_for(seed)).value()) {
     print_journal_on_request(cluster_->journal());
   }
 
@@ -121,7 +119,8 @@ class Run {
   Result<void> form_cluster() {
     TRY(cluster_->start_all());
     TopicConfigs configs = {{"internal.segment.bytes", std::to_string(world_.between(800, 6'000))}};
-    if (world_.one_in(8) && !world_.flushes_every_write) configs["flush.messages"] = std::to_string(world_.between(1, 5));
+    if (world_.one_in(8) && !world_.flushes_every_write)
+      configs["flush.messages"] = std::to_string(world_.between(1, 5));
     const bool is_alone = cluster_->is_single_node();
     TRY(client_.create_topic(world_.data[0].topic, is_alone ? Assignment{{1}, {1}} : Assignment{{1, 2, 3}, {2, 3, 1}},
                              configs));
@@ -223,10 +222,7 @@ class Run {
       };
       if (run_until(is_repaired, {2'000})) continue;
       faults_.restart(node);
-      if (run_until(is_repaired, kRecoveryTimeout)) continue;
-      world_.history.violated(Invariant::cluster_recovers,
-                              fmt::format("the files of broker {} stay damaged{}", node, disks_.describe_damage(node)));
-      return false;
+      if (!expect(is_repaired, fmt::format("the files of broker {} stay damaged", node))) return false;
     }
     return settle();
   }
@@ -279,9 +275,9 @@ class Run {
       for (const NodeId node : nodes) {
         const storage::PartitionLog& log = *world_.replica(node, partition)->log();
         if (try_read_whole_log(log)) continue;
-        world_.history.violated(Invariant::cluster_recovers,
-                                fmt::format("broker {} cannot read {}: {}", node, partition.to_string(),
-                                            log.integrity().health().cause));
+        world_.history.violated(
+            Invariant::cluster_recovers,
+            fmt::format("broker {} cannot read {}: {}", node, partition.to_string(), log.integrity().health().cause));
         return false;
       }
     }
@@ -325,6 +321,7 @@ class Run {
       text += events[i] + "\n";
     }
     if (monitor_) text += monitor_->describe_replicas();
+    for (const NodeId node : cluster_->brokers()) text += disks_.describe_damage(node);
     return text + fmt::format(
                       "Repeat it with all logs: CORDWOOD_SIMULATION_SEEDS={} CORDWOOD_SIMULATION_LOG=1 simulation_test "
                       "--gtest_filter='*ChosenSeeds'\n",

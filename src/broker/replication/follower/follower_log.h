@@ -74,7 +74,8 @@ class FollowerLog {
   const NodeId leader_;
   const LeaderEpoch leader_epoch_;
   std::optional<FollowerTruncation> last_truncation_;
-  // When the copy of this leader's log began. Another leader may have removed a tombstone whose value this one still has.
+  // When the copy of this leader's log began. Another leader may have removed a tombstone whose value this one still
+  // has.
   TimestampMs empty_at_{0};
   std::optional<Offset> saved_log_start_;  // set while the log's own is higher
 };

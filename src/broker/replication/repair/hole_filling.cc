@@ -40,7 +40,10 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
         hole_(hole),
         checkpoints_(step_.log->checkpoints()),
         epochs_(epochs_if_complete(*step_.log, hole)),
-        to_(*hole.to) {}
+        to_(*hole.to) {
+    const Result<storage::LogTip> tip = step_.log->tip();
+    if (tip && hole.epoch_after != INT32_MAX) last_epoch_ = tip->epoch;
+  }
 
   // In a compacted log, a peer's range may have a value that we removed along with its tombstone, or lack a tombstone
   // for a value that we still have. So it is used only if compaction has done the same on both sides.
@@ -99,11 +102,14 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   // An offset and a leader epoch identify a batch. Any other batch is ours only if it is committed or the leader has
   // it.
   CopyRange range_for(const PeerReplica& peer) const {
-    const auto belongs = [this, peer](const storage::BatchInfo& batch) {
+    // Two logs that have a batch of the same epoch agree on everything before it.
+    const bool agrees = peer.tip.epoch == hole_.epoch_after || (last_epoch_ >= 0 && peer.tip.epoch == last_epoch_);
+    const auto belongs = [this, peer, agrees](const storage::BatchInfo& batch) {
       const bool is_unknown_epoch = epochs_.empty() || epochs_.back().epoch.value < batch.leader_epoch;
       if (is_unknown_epoch && batch.last_offset < takes_any_below_) return true;
       const auto after = std::ranges::upper_bound(epochs_, batch.base_offset, {}, &storage::EpochEntry::start_offset);
-      return peer.is_leader || batch.last_offset < peer.high_watermark || batch.leader_epoch == hole_.epoch_after ||
+      return peer.is_leader || agrees || batch.last_offset < peer.high_watermark ||
+             batch.leader_epoch == hole_.epoch_after ||
              (after != epochs_.begin() && std::prev(after)->epoch.value == batch.leader_epoch);
     };
     const bool is_unordered = hole_.from < step_.log->health().unordered_below;
@@ -182,7 +188,10 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       takes_any_below_ = committed_end;
       return fill_from(0);
     }
-    if (is_gap_compacted_) return skip_to(std::min(next_, to_));
+    if (is_gap_compacted_) {
+      may_lack_tombstone_ = true;
+      return skip_to(std::min(next_, to_));
+    }
     if ((next_ == Offset{INT64_MAX} || has_other_batch_) && cursor_ >= committed_end) return cut();
     // Followers could never reach the end of a log that ends with a gap.
     if (next_ >= to_ && hole_.epoch_before >= 0 && hole_.epoch_after == INT32_MAX) return cut();
@@ -239,7 +248,9 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       if (hole_.size() > ByteCount{0})
         outcome.text += ". " + keep({hole_.segment, FilePosition{0}, hole_.segment}, outcome.text);
     }
-    if (succeeds(step_.log->commit({.last_gap_end = last_gap_end_, .is_identical = is_identical}))) {
+    const storage::HeldLog::Change change{
+        .last_gap_end = last_gap_end_, .is_identical = is_identical, .is_stale = may_lack_tombstone_};
+    if (succeeds(step_.log->commit(change))) {
       step_.done(std::move(outcome));
     }
   }
@@ -258,6 +269,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   const storage::HeldLog::Checkpoints checkpoints_;
   const std::vector<storage::EpochEntry> epochs_;
   const Offset to_;
+  std::int32_t last_epoch_ = -1;  // of our last batch, if that follows the hole
 
   Offset cursor_;
   Offset min_base_;
@@ -271,6 +283,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   Offset lost_to_;
   int gaps_ = 0;
   bool has_failed_peer_ = false;
+  bool may_lack_tombstone_ = false;
   bool has_other_batch_ = false;   // a peer has a batch of another leader at the cursor
   bool is_gap_compacted_ = false;  // a peer whose log is intact at the cursor has nothing there
 };

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -38,13 +39,33 @@ void copy_to_end(const StepPtr& step, const PeerReplica& peer, CopyRange range, 
              });
 }
 
-enum class OldLog : std::uint8_t { is_covered, may_have_more };
+enum class OldLog : std::uint8_t { is_covered, may_have_more, goes_on };
+
+// Stages our own batches from `from` on. Returns false if they have a hole.
+Result<bool> stage_own_tail(storage::HeldLog& log, Offset from) {
+  while (true) {
+    const storage::HeldLog::Read read = TRY(log.read(from));
+    const storage::ReplicatedBatches own = storage::split_replicated_batches(read.batches);
+    if (own.batches.empty()) return !read.hole_end;
+    if (own.batches.front().info.base_offset < from) return false;
+    TRY(log.stage(own.batches));
+    from = next(own.batches.back().info.last_offset);
+  }
+}
 
 // Calls `then` after the commit, or after a copy that is not complete.
 void replace_log(const StepPtr& step, const PeerReplica& peer, OldLog old, AfterCopy then) {
   if (!step_goes_on(*step, step->log->begin_replacement(peer.log_start))) return;
   copy_to_end(step, peer, {.from = peer.log_start}, [step, peer, old, then = std::move(then)](CopiedRange copied) {
     if (copied.end != CopiedRange::End::complete) return then(copied);
+    if (old == OldLog::goes_on) {
+      const Result<bool> is_staged = stage_own_tail(*step->log, peer.tip.end);
+      if (!is_staged) return step->done(is_staged.error());
+      if (!*is_staged) {
+        copied.end = CopiedRange::End::lacking;
+        return step_goes_on(*step, step->log->discard()) ? then(copied) : void();
+      }
+    }
     const auto keep_old = [&]() -> Result<void> {
       const std::string why =
           fmt::format("A repair replaced the log by that of broker {}, which differs from it.", peer.id);
@@ -65,22 +86,38 @@ RepairOutcome replacement_outcome(const PeerReplica& peer, const CopiedRange& co
   return {.text = fmt::format("copied the whole log from broker {}{}", peer.id, copied.problem), .bytes = copied.bytes};
 }
 
+// Whether the peer's log is the beginning of ours, and our compaction has removed nothing after it.
+bool is_uncompacted_prefix(const RepairStep& step, const PeerReplica& peer) {
+  const storage::ReplicaHealth health = step.log->health();
+  if (peer.tip.epoch < 0 || peer.tip.end < std::max(health.compacted_below, health.sparse_below)) return false;
+  const Result<storage::HeldLog::Read> read = step.log->read(peer.tip.end - OffsetDelta{1});
+  if (!read) return false;
+  const storage::ReplicatedBatches own = storage::split_replicated_batches(read->batches);
+  return !own.batches.empty() && next(own.batches.front().info.last_offset) == peer.tip.end &&
+         own.batches.front().info.leader_epoch == peer.tip.epoch;
+}
+
+// Absent if the peer cannot be used.
+std::optional<OldLog> old_log_beside(const RepairStep& step, storage::LogTip tip, const PeerReplica& peer) {
+  // A follower's uncommitted records may be about to be replaced.
+  if (!peer.is_leader && (step.has_leader || peer.has_diverged)) return std::nullopt;
+  if (peer.is_leader || peer.tip >= tip || step.has_diverged) {
+    return peer.tip.end < tip.end || step.has_diverged ? OldLog::may_have_more : OldLog::is_covered;
+  }
+  return is_uncompacted_prefix(step, peer) ? std::optional(OldLog::goes_on) : std::nullopt;
+}
+
 void refill_from(const StepPtr& step, storage::LogTip tip, std::size_t index,
                  const std::function<void(const RepairStep&)>& otherwise) {
-  const std::vector<PeerReplica>& peers = step->peers.replicas;
-  // A follower's uncommitted records may be about to be replaced.
-  const auto is_usable = [&](const PeerReplica& peer) {
-    return peer.is_leader || (!step->has_leader && !peer.has_diverged && (peer.tip >= tip || step->has_diverged));
-  };
-  while (index < peers.size() && !is_usable(peers[index])) ++index;
-  if (index == peers.size()) return otherwise(*step);
-  const PeerReplica& peer = peers[index];
-  replace_log(step, peer, peer.tip.end < tip.end || step->has_diverged ? OldLog::may_have_more : OldLog::is_covered,
-              [step, tip, index, peer, otherwise](const CopiedRange& copied) {
-                if (copied.end == CopiedRange::End::complete) return step->done(replacement_outcome(peer, copied));
-                if (copied.end == CopiedRange::End::peer_failed) step->peers.silence = copied.problem;
-                refill_from(step, tip, index + 1, otherwise);
-              });
+  if (index == step->peers.replicas.size()) return otherwise(*step);
+  const PeerReplica& peer = step->peers.replicas[index];
+  const std::optional<OldLog> old = old_log_beside(*step, tip, peer);
+  if (!old) return refill_from(step, tip, index + 1, otherwise);
+  replace_log(step, peer, *old, [step, tip, index, peer, otherwise](const CopiedRange& copied) {
+    if (copied.end == CopiedRange::End::complete) return step->done(replacement_outcome(peer, copied));
+    if (copied.end == CopiedRange::End::peer_failed) step->peers.silence = copied.problem;
+    refill_from(step, tip, index + 1, otherwise);
+  });
 }
 
 class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
@@ -157,7 +194,8 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
   void finish(RepairOutcome outcome) {
     // Records that every other replica has deleted must not return.
     const std::vector<PeerReplica>& peers = step_->peers.replicas;
-    if (!peers.empty() && step_->has_heard_all()) step_->log->advance_log_start(std::ranges::min(peers, {}, &PeerReplica::log_start).log_start);
+    if (!peers.empty() && step_->has_heard_all())
+      step_->log->advance_log_start(std::ranges::min(peers, {}, &PeerReplica::log_start).log_start);
     if (!step_goes_on(*step_, step_->log->clear_short())) return;
     if (step_->accepts_loss && (end_ < committed_end_ || !step_->peers.silence.empty())) {
       outcome.kind = RepairOutcome::Kind::lost;

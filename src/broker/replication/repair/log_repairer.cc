@@ -115,12 +115,13 @@ Result<void> LogRepairer::choose_step(const Round& round) {
     end_round(round.partition, Next::after_pause);
     return Result<void>();
   };
-  if (health.is_stale && must_wait) return pause();
-  if (health.is_stale) {
+  if (health.is_stale && health.suspect_offsets.empty()) {
+    if (must_wait) return pause();
     const auto wait = [this, round](const RepairStep& step) {
       if (step.has_leader || !step.has_heard_all()) {
         return step.done(RepairOutcome{RepairOutcome::Kind::must_wait, "no other replica can be read to its end"});
       }
+      if (!round.log->health().suspect_offsets.empty()) return step.done(RepairOutcome());
       // No replica has more, so this one has missed nothing.
       if (const Result<void> released = release(round, std::nullopt); !released) step.done(released.error());
     };
@@ -130,7 +131,7 @@ Result<void> LogRepairer::choose_step(const Round& round) {
   if (health.needs_repair()) {
     std::optional<storage::Hole> hole = TRY(round.log->next_hole());
     // Recovery rejects a few batches that a survey accepts. It then cuts the log as on a single node.
-    if (!hole && must_wait) return pause();
+    if (!hole && (must_wait || health.is_stale)) return pause();
     if (!hole) return release(round, job.fruitless_releases < 3 ? std::optional(epoch) : std::nullopt);
     repair_hole(round, std::move(*hole));
     return {};
@@ -229,7 +230,8 @@ void LogRepairer::report_problem(const Round& round, ReplicaCondition condition,
   const MonotonicNs now = context_.environment.clock->monotonic();
   if (!job.stuck_since) job.stuck_since = now;
   const DurationMs quiet_for =
-      kQuietRepairWait + (round.log->health().has_evidence() ? DurationMs{0} : context_.config.broker_session_timeout_ms);
+      kQuietRepairWait +
+      (round.log->health().has_evidence() ? DurationMs{0} : context_.config.broker_session_timeout_ms);
   const bool is_quiet = condition == ReplicaCondition::waiting && now - *job.stuck_since < to_ns(quiet_for);
   if (is_quiet || std::exchange(job.logged_problem, problem) == problem) return;
   Logger& logger = *context_.environment.logger;

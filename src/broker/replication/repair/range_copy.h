@@ -36,8 +36,8 @@ struct CopiedRange {
   ByteCount bytes;
   std::int32_t last_epoch = -1;
   Offset last_gap_end{0};
-  Offset unordered_end{0};  // of the last batch whose leader epoch is lower than that before it
-  bool is_compacted = false;  // records are missing between the batches or inside one
+  Offset unordered_end{0};       // of the last batch whose leader epoch is lower than that before it
+  bool is_compacted = false;     // records are missing between the batches or inside one
   bool has_other_batch = false;  // it is lacking because its batch at `reached` does not belong
   std::string problem;
 };

@@ -34,10 +34,10 @@ struct RepairStep {
   PeerSurvey peers;
   bool has_leader = false;  // other than this broker, whether it responded or not
   bool is_compacted = false;
-  bool accepts_loss = false;  // the replicas that did not respond count as having nothing
-  bool is_impatient = false;  // they also do for a log that is only unproven
+  bool accepts_loss = false;        // the replicas that did not respond count as having nothing
+  bool is_impatient = false;        // they also do for a log that is only unproven
   bool counts_as_complete = false;  // for the controller
-  bool has_diverged = false;  // see mark_diverged_logs()
+  bool has_diverged = false;        // see mark_diverged_logs()
   std::function<void(Result<RepairOutcome>)> done;
 
   bool has_heard_all() const { return peers.silence.empty() || accepts_loss; }
@@ -52,8 +52,8 @@ Result<RepairOutcome> cut_at_hole(io::FileSystem& fs, storage::HeldLog& log, con
 // Marks the logs, ours among them, that are known to end with records which were never committed. The leader epoch of
 // the last batch does not show that: a later leader may have committed older records without writing one of its own.
 void mark_diverged_logs(RepairStep step, std::function<void(RepairStep)> then);
-// Replaces the whole log by that of the leader or, without one, of a replica that is at least as long. It calls
-// `otherwise` if there is none that can be read to its end.
+// Replaces the whole log by that of the leader or, without one, of another replica. If that one is shorter, our
+// last batches are kept. It calls `otherwise` if there is none that can be read to its end.
 void refill_log(RepairStep step, const std::function<void(const RepairStep&)>& otherwise);
 // Makes a short log as good as the best one of all replicas, and then declares it complete.
 void complete_log(RepairStep step);

@@ -52,7 +52,8 @@ std::optional<storage::ReplicaHealth> ReplicaHealer::judge_missing_log(const Top
 std::optional<storage::ReplicaHealth> ReplicaHealer::doubt_at_start(const metadata::PartitionState& state) const {
   if (!is_starting_ || state.replicas.size() == 1) return std::nullopt;
   if (stopped_cleanly_ && is_last_resort(state, us_)) {
-    return storage::ReplicaHealth{.is_short = true, .cause = "its directory is older than this broker's last run", .may_diverge = true};
+    return storage::ReplicaHealth{
+        .is_short = true, .cause = "its directory is older than this broker's last run", .may_diverge = true};
   }
   if (stopped_cleanly_ || is_led_by_other(state, us_) || !counts_as_complete(state, us_)) return std::nullopt;
   return storage::ReplicaHealth{.is_short = true, .cause = "its broker has crashed", .is_unproven = true};

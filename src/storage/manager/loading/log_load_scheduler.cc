@@ -96,7 +96,8 @@ Result<void> LogLoadScheduler::mark_restored_replicas(std::size_t directory) {
   if (!TRY(env_.fs->exists(mark))) return {};
   for (const PendingLogPtr& log : jobs_) {
     if (log->directory != directory || !callbacks_.replicated_epoch(log->partition)) continue;
-    TRY(add_replica_faults(*env_.fs, log->path(), {.is_short = true, .cause = "it was restored from a backup", .may_diverge = true}));
+    TRY(add_replica_faults(*env_.fs, log->path(),
+                           {.is_short = true, .cause = "it was restored from a backup", .may_diverge = true}));
   }
   TRY(env_.fs->remove_file(mark));
   return env_.fs->sync_directory(deps_.directories.path(directory));
