@@ -31,9 +31,10 @@ bool follows_another_controller(io::FileSystem& fs, const io::Path& metadata_dir
   return state && *state && (*state)->leader && (*state)->leader != us;
 }
 
-bool has_replica_health_file(io::FileSystem& fs, const io::Path& log_dir) {
+bool has_files_of_a_member(io::FileSystem& fs, const io::Path& log_dir) {
   const auto entries = fs.list(log_dir);
   return entries && std::ranges::any_of(*entries, [&](const io::DirectoryEntry& entry) {
+           if (entry.name == storage::kMemberFile) return true;
            if (!storage::parse_partition_directory(entry.name)) return false;
            const Result<bool> exists = fs.exists(io::join(io::join(log_dir, entry.name), storage::kReplicaHealthFile));
            return exists && *exists;
@@ -64,7 +65,7 @@ Membership Membership::of(io::FileSystem& fs, std::span<const io::Path> director
     if (found.role != NodeRole::unknown) return found;
     if (follows_another_controller(fs, config.metadata_log_dir, found.node_id)) found.role = NodeRole::member;
   }
-  if (std::ranges::any_of(directories, [&](const io::Path& path) { return has_replica_health_file(fs, path); })) {
+  if (std::ranges::any_of(directories, [&](const io::Path& path) { return has_files_of_a_member(fs, path); })) {
     found.role = NodeRole::member;
   }
   return found;

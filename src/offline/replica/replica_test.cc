@@ -280,6 +280,16 @@ TEST_F(MemberTools, RecognizeAMemberWhoseMetadataIsUnreadable) {
   EXPECT_THAT(health().suspect_offsets, ElementsAre(Offset{22}));
 }
 
+TEST_F(MemberTools, RecognizeAMemberWithoutItsMetadata) {
+  fs_.rename(io::join("/data", kMetadataPartition), "/elsewhere").value();
+  put_file(fs_, io::join("/data", storage::kMemberFile), "");
+  flip(22);
+  const auto before = files_without_marks();
+  succeed(repair_command, {"/data"});
+  EXPECT_THAT(health().suspect_offsets, ElementsAre(Offset{22}));
+  EXPECT_EQ(files_without_marks(), before);
+}
+
 TEST_F(MemberTools, WarnWhenTheyCopyAReplica) {
   assign({1, 2, 3}, {2, 3});
   constexpr const char* kWarning = "broker 1 was not in the ISR of g-size-0";

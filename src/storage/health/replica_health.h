@@ -19,6 +19,8 @@ namespace cordwood::storage {
 inline constexpr const char* kReplicaHealthFile = "replica-health";
 // In a log directory that came from a backup. A cluster member marks each replica as short, and then deletes the file.
 inline constexpr const char* kRestoredFile = ".cordwood_restored";
+// In each log directory of a cluster member. The tools need it when they are not given the metadata log.
+inline constexpr const char* kMemberFile = ".cordwood_member";
 
 // The segments of a compacted log as the cleaner left them. The loss of one would otherwise look like compaction.
 struct CleanSegments {

@@ -13,8 +13,8 @@
 #include "storage/health/load_guard.h"
 #include "storage/index/index_builder.h"
 #include "storage/recovery/damaged_files.h"
+#include "storage/recovery/guarded_load.h"
 #include "storage/recovery/orphaned_aborts.h"
-#include "storage/segment/readable_batches.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -124,7 +124,9 @@ class Loader {
       if (const std::optional<EpochEntry> last = log.epochs.latest())
         options_.guard->note_latest_epoch(last->epoch, clean());
       const std::optional<EpochEntry> first = log.epochs.earliest();
-      if (first && clean()) TRY(guard_start(*first, inventory));
+      if (first && clean() && !inventory.logs.empty()) {
+        options_.log_start_checkpoint = TRY(guarded_log_start(options_, *first, inventory.logs.begin()->first));
+      }
       TRY(options_.guard->check_files(found, options_.log_start_checkpoint,
                                       first ? std::optional(first->start_offset) : std::nullopt));
     }
@@ -138,7 +140,7 @@ class Loader {
     // A log without a record has no epoch to lose.
     if (epochs_lost_ && options_.log_start_checkpoint < log.log_end) {
       TRY(restore_epochs(log, inventory.epochs));
-      if (options_.guard != nullptr) TRY(guard_epochs(log));
+      if (options_.guard != nullptr) TRY(guard_epochs(fs_, directory_, *options_.guard, log));
     }
     if (options_.guard != nullptr && options_.guard->health().unordered_below > log.segments.front()->base_offset() &&
         report_.segments_recovered > 0) {
@@ -174,7 +176,7 @@ class Loader {
   Result<ByteCount> recover(LoadedLog& log, Segment& segment, std::span<const std::shared_ptr<Segment>> later) {
     RecoveryContext context{
         environment_, options_, log.snapshots, log.epochs, report_, [&](const FoundCut& cut) -> Result<void> {
-          if (options_.guard != nullptr) TRY(guard_cut(log, cut, later));
+          if (options_.guard != nullptr) TRY(guard_cut(options_, log, cut, later));
           return keep_what_a_cut_takes(environment_, directory_, report_, cut, later);
         }};
     context.unsaved_producers = &unsaved_producers_;
@@ -184,81 +186,8 @@ class Loader {
     return cut;
   }
 
-  // A torn tail is cut as on a single node. It may have been a committed batch, so the replica is short then.
-  Result<void> guard_cut(const LoadedLog& log, const FoundCut& cut, std::span<const std::shared_ptr<Segment>> later) {
-    const std::shared_ptr<io::File> file = TRY(cut.segment.file());
-    const bool is_last = later.empty() && !log.segments.empty() && log.segments.back().get() == &cut.segment;
-    std::string cause =
-        fmt::format("{} is corrupt at offset {}, byte {}: {}", segment_file_name(cut.segment.base_offset(), kLogSuffix),
-                    cut.next_offset, cut.at, cut.reason);
-    if (!is_last ||
-        !TRY(find_readable(*file, cut.at, cut.end, cut.segment.base_offset(), Survey::first_batch_only)).empty()) {
-      return options_.guard->suspect(cut.segment.base_offset(), std::move(cause));
-    }
-    return options_.guard->note_short(options_.high_watermark_checkpoint, std::move(cause));
-  }
-
-  // The checkpoint has no checksum, and a number that is too high would delete records on every replica. A clean
-  // shutdown saves the same start in the epoch file. The replica learns the right one from the others.
-  Result<void> guard_start(EpochEntry first, const Inventory& inventory) {
-    const Offset checkpointed = options_.log_start_checkpoint;
-    if (inventory.logs.empty() || checkpointed <= std::max(first.start_offset, inventory.logs.begin()->first)) return {};
-    options_.log_start_checkpoint = first.start_offset;
-    return options_.guard->note_short(options_.high_watermark_checkpoint,
-                                      fmt::format("{} says that the log starts at offset {}, but {} says {}",
-                                                  kLogStartCheckpoint, checkpointed, kLeaderEpochCheckpoint,
-                                                  first.start_offset));
-  }
-
   Result<void> check_gap(Offset from, Offset to) {
     return options_.guard != nullptr ? options_.guard->check_gap(from, to) : Result<void>();
-  }
-
-  // Epochs that were rebuilt from a corrupt batch may include one that no leader knows. The replica could then never
-  // follow. They are rebuilt after the repair.
-  Result<void> guard_epochs(const LoadedLog& log) {
-    for (const EpochEntry& entry : log.epochs.entries()) {
-      const bool is_unordered = entry.start_offset < options_.guard->health().unordered_below;
-      if (entry.epoch.value <= options_.guard->max_epoch() || is_unordered) continue;
-      TRY(options_.guard->note_suspect(entry.start_offset));
-      TRY(fs_.remove_file(io::join(directory_, kLeaderEpochCheckpoint)));
-      return options_.guard->suspect(entry.start_offset, fmt::format("offset {} has the impossible leader epoch {}",
-                                                                     entry.start_offset, entry.epoch));
-    }
-    return {};
-  }
-
-  // Compares the end of a replica's log with what the checkpoints and the epoch file say about it.
-  Result<void> guard_end(const LoadedLog& log, const std::optional<Segment::End>& end) {
-    LoadGuard& guard = *options_.guard;
-    const Offset log_end = end ? end->next_offset : options_.log_start_checkpoint;
-    const Offset flushed_end = options_.recovery_point_checkpoint;
-    if (end && clean()) {
-      const Segment& last = *log.segments.back();
-      const auto suspect = [&](std::string_view what) {
-        return guard.suspect(last.base_offset(),
-                             fmt::format("{} {}", segment_file_name(last.base_offset(), kLogSuffix), what));
-      };
-      if (end->valid_end < FilePosition{last.size().value}) return suspect("does not end with a whole batch");
-      if (end->last && !SequenceRules::of(guard.health(), guard.max_epoch()).allows_epoch(*end->last, INT32_MIN))
-        return suspect("ends with an impossible leader epoch");
-      // A missing checkpoint reads as 0. A lower one is that of a gap which an earlier release has noted.
-      if (flushed_end > Offset{0} && log_end > flushed_end) {
-        TRY(guard.note_suspect(flushed_end));
-        return suspect(fmt::format("ends at offset {}, but was closed at offset {}", log_end, flushed_end));
-      }
-      // The indexes of the last segment describe the lost batches, even if it is empty now.
-      const Offset closed_at = std::max(flushed_end, options_.high_watermark_checkpoint);
-      if (log_end < closed_at) {
-        TRY(guard.note_short(options_.high_watermark_checkpoint,
-                             fmt::format("the log was closed at offset {}, but ends at {}", closed_at, log_end)));
-        return suspect("has lost its end");
-      }
-    }
-    const Offset known_end = std::max({flushed_end, options_.high_watermark_checkpoint, options_.log_start_checkpoint});
-    if (log_end >= known_end) return {};
-    return guard.note_short(options_.high_watermark_checkpoint,
-                            fmt::format("the log had records up to offset {}, but ends at {}", known_end, log_end));
   }
 
   // The snapshot at the log end needs no fsync yet. Until a flush or a clean shutdown has synced it, every start
@@ -332,21 +261,6 @@ class Loader {
     }
     TRY(log.epochs.clear());
     for (const EpochEntry& entry : told) TRY(log.epochs.assign(entry.epoch, entry.start_offset));
-    return {};
-  }
-
-  // An append with a lower epoch replaces the higher ones, and a recovery ignores it. Followers would never agree with
-  // such a leader on where that epoch ends.
-  static Result<void> replay_unordered_epochs(LoadedLog& log) {
-    TRY(log.epochs.clear());
-    for (const auto& segment : log.segments) {
-      const std::shared_ptr<io::File> file = TRY(segment->file());
-      ResumingScan scan(*file, FilePosition{0}, segment->valid_end(), segment->base_offset());
-      while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
-        if (batch->magic < 2 || batch->leader_epoch < 0) continue;
-        TRY(log.epochs.assign(LeaderEpoch{batch->leader_epoch}, batch->base_offset));
-      }
-    }
     return {};
   }
 
@@ -500,7 +414,7 @@ class Loader {
           directory_, known_end, options_.log_start_checkpoint);
     }
     if (!log.segments.empty()) end = TRY(log.segments.back()->find_end());
-    if (options_.guard != nullptr) TRY(guard_end(log, end));
+    if (options_.guard != nullptr) TRY(guard_end(options_, log, end));
     if (end) {
       const bool starts_wrong = end->valid_end == FilePosition{0} && !log.segments.back()->empty();
       if (starts_wrong || end->next_offset < log.segments.back()->base_offset()) {

@@ -79,6 +79,8 @@ Result<void> LogLoadScheduler::scan() {
   deps_.pending.assign(jobs_);
   for (std::size_t i = 0; callbacks_.replicated_epoch && i < deps_.directories.size(); ++i) {
     if (deps_.directories.is_offline(i)) continue;
+    // A full disk must not stop the start. The next one tries again.
+    (void)env_.fs->open(io::join(deps_.directories.path(i), kMemberFile), io::OpenMode::create);
     if (const Result<void> marked = mark_restored_replicas(i); !marked)
       deps_.directories.mark_offline(i, marked.error());
   }
