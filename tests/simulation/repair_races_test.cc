@@ -68,6 +68,22 @@ TEST_F(CombinedFaultsTest, AFetchFromBeforeTheLossDoesNotMakeAReplicaElectable) 
   expect_healed();
 }
 
+TEST_F(CombinedFaultsTest, ADirectoryThatIsRemovedWhileItsLogIsHeldIsCopiedAgain) {
+  cluster_.partition(1, 3);
+  cluster_.partition(2, 3);
+  flip(3, 7);
+  cluster_.fetch(3, orders_, Offset{7});
+  cluster_.run_for({1'000});
+  ASSERT_FALSE(cluster_.replica(3, orders_));
+  disk(3).remove_directory_tree("/data/orders-0").value();
+  cluster_.heal();
+  expect_healed();
+}
+
+TEST_F(CombinedFaultsTest, AMemberMarksItsLogDirectoryForTheTools) {
+  for (const int node : {1, 2, 3}) EXPECT_TRUE(disk(node).exists(io::join("/data", storage::kMemberFile)).value());
+}
+
 // Figure 8 of the Raft paper: the log with the highest last epoch lacks a committed record.
 TEST_F(CombinedFaultsTest, ARecordThatALaterLeaderCommittedWinsOverAHigherEpoch) {
   cluster_.partition(1, 2);

@@ -16,7 +16,9 @@ enum class Damage : std::uint8_t {
   last_value,
   last_offset,
   last_epoch,
+  active_base_offset,
   zeros,
+  active_zeros,
   torn_segment,
   short_segment,
   short_tail,
@@ -47,6 +49,10 @@ class RepairTest : public DiskFaultTest {
         return flip(node, 17, 6);
       case Damage::last_epoch:
         return flip(node, 17, 12);
+      case Damage::active_base_offset:
+        return flip(node, 15, 6);
+      case Damage::active_zeros:
+        return open(node, file(15))->write_at({0}, ByteVector(128)).value();
       case Damage::zeros:
         return open(node, file(10))->write_at({30}, ByteVector(200)).value();
       case Damage::torn_segment:
