@@ -78,8 +78,13 @@ bool DiskFaults::is_damaged(NodeId node, const TopicPartition& partition) {
   }
   const storage::PartitionLog& log = *replica->log();
   const ReplicaFiles files = ReplicaFiles::read(machine.disk(), partition);
+  // Full disks can delete segments without saving the new log start. After a crash, a gap stands for the deleted
+  // records.
+  const Offset deleted_below =
+      std::min(log.integrity().health().sparse_below, world_.history.requested_start(partition));
+  const Offset start = std::max(log.log_start_offset(), deleted_below);
   if (!log.integrity().health().is_intact() ||
-      !files.is_sound(log.log_start_offset(), log.log_end_offset(), world_.is_compacted(partition))) {
+      !files.is_sound(start, log.log_end_offset(), world_.is_compacted(partition))) {
     return true;
   }
   damaged_.erase({node, partition});
