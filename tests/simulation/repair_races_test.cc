@@ -84,6 +84,29 @@ TEST_F(CombinedFaultsTest, AMemberMarksItsLogDirectoryForTheTools) {
   for (const int node : {1, 2, 3}) EXPECT_TRUE(disk(node).exists(io::join("/data", storage::kMemberFile)).value());
 }
 
+TEST_F(CombinedFaultsTest, ALastLeaderThatAnotherReplicaShowsToBeShortWaitsForTheThird) {
+  cluster_.stop(2);
+  write(2);
+  cluster_.machine(3).crash();
+  cluster_.run_for({2'100});
+  cluster_.machine(1).crash();
+  cluster_.wait_until([&] { return cluster_.leader(orders_) == kNoLeader; });
+  // This takes broker 3 out of the ELR, so the controller does not wait for it.
+  cluster_.start(3);
+  cluster_.machine(3).crash();
+  cluster_.run_for({2'100});
+  // Broker 1 loses the last three records without a trace, and broker 2 has one of them.
+  open(1, file(15))->truncate({2 * kBatchBytes}).value();
+  for (const int node : {1, 2}) {
+    disk(node).remove_file("/data/replication-offset-checkpoint").has_value();
+    cluster_.start(node);
+  }
+  cluster_.run_for({10'000});
+  EXPECT_FALSE(cluster_.replica(1, orders_));
+  cluster_.start(3);
+  expect_healed();
+}
+
 // Figure 8 of the Raft paper: the log with the highest last epoch lacks a committed record.
 TEST_F(CombinedFaultsTest, ARecordThatALaterLeaderCommittedWinsOverAHigherEpoch) {
   cluster_.partition(1, 2);

@@ -326,9 +326,11 @@ Result<HeldLog::Read> HeldLog::read_surveyed(Offset from) {
     const FilePosition run_start = run->start;
     const OpenSegment segment = TRY(open_segment(base));
     const std::optional<BatchInfo> batch = TRY(first_batch_reaching(*segment.file, from, run_start, end));
-    const FilePosition start = batch ? batch->position : run_start;
-    ByteVector batches(static_cast<std::size_t>((end - start).value));
-    batches.resize(TRY(segment.file->read_at(start, batches)));
+    if (!batch || FilePosition{segment.size.value} < end) {
+      return Error{Errc::corrupt, fmt::format("{} has changed at offset {} during its repair", directory_, from)};
+    }
+    ByteVector batches(static_cast<std::size_t>((end - batch->position).value));
+    batches.resize(TRY(segment.file->read_at(batch->position, batches)));
     return Read{.batches = std::move(batches)};
   }
   return Read();

@@ -112,7 +112,8 @@ Offset History::observed(const TopicPartition& partition, NodeId broker, Offset 
   Offset position = from;
   while (!batches.empty()) {
     const Result<record::BatchView> batch = record::BatchView::parse(batches);
-    if (!batch || !batch->crc_is_valid() || batch->base_offset() > position || batch->last_offset() < position) {
+    const Offset first_kept = std::max(position, history.requested_start);
+    if (!batch || !batch->crc_is_valid() || batch->base_offset() > first_kept || batch->last_offset() < position) {
       violated(Invariant::visible_is_final,
                fmt::format("broker {} has no valid batch at {} of {}", broker, position, partition.to_string()));
       break;

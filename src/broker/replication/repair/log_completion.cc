@@ -136,7 +136,8 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
     const auto best = std::ranges::find(peers, false, &PeerReplica::has_diverged);
     const bool is_peer_better = best != peers.end() && (best->tip > tip_ || step_->has_diverged);
     end_ = is_peer_better ? best->tip.end : tip_.end;
-    const bool shows_loss = end_ < committed_end_ || tip_.end < step_->log->checkpoints().recovery_point;
+    const bool shows_loss =
+        is_peer_better || end_ < committed_end_ || tip_.end < step_->log->checkpoints().recovery_point;
     if (!step_->has_heard_all() && (!step_->is_impatient || shows_loss)) {
       return wait(fmt::format("the log ends at offset {}, another replica may have more, and {}", tip_.end,
                               step_->peers.silence));
