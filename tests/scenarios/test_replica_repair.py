@@ -356,7 +356,8 @@ def markers(directory):
 
 
 @pytest.mark.long
-def test_a_marker_that_no_replica_has_waits_for_repair_with_accept_loss(start_cluster, cordwood):
+@pytest.mark.parametrize("chosen", [1, 2, 3])
+def test_a_marker_that_no_replica_has_waits_for_repair_with_accept_loss(start_cluster, cordwood, chosen):
     replicas = start_cluster()
     replicas.create([1, 2, 3], FIVE_BATCHES)
     replicas.write(numbers(0, 1))
@@ -372,10 +373,10 @@ def test_a_marker_that_no_replica_has_waits_for_repair_with_accept_loss(start_cl
     replicas.wait_for_line(OFFLINE)
     replicas.wait_for_line("run `cordwood repair --accept-loss`")
 
-    replicas.stop(1)
-    done = cordwood("repair", "--accept-loss", "c/broker-1", check=False)
+    replicas.stop(chosen)
+    done = cordwood("repair", "--accept-loss", f"c/broker-{chosen}", check=False)
     assert "ABORT" in done.stdout, done.stdout + done.stderr
-    replicas.start(1)
+    replicas.start(chosen)
     replicas.assert_healed(numbers(0, 10))
 
 
@@ -557,6 +558,19 @@ def test_the_scrubber_reports_corruption_and_changes_no_record(start_broker, tmp
 
 
 @pytest.mark.long
+def test_the_scrubber_reports_a_deleted_segment_until_repair_has_accepted_the_gap(start_broker, cordwood, tmp_path):
+    broker = start_broker()
+    for name in ("repaired", "t"):
+        fill_topic(broker, name)
+    broker.stop()
+    disk_faults.remove_segment(tmp_path / "data/repaired-0", 7)
+    assert "lost" in cordwood("repair", "data", check=False).stdout
+    disk_faults.remove_segment(tmp_path / "data/t-0", 7)
+    broker = start_broker(settings={"log.initial.task.delay.ms": 0})
+    assert harness.wait_until(lambda: findings(broker), "a finding", watch=[broker]) == [("t", f"{0:020}")]
+    assert "offsets 5 to 9 are missing" in broker.latest_output()
+
+
 def test_the_scrubber_resumes_after_a_restart(start_broker, tmp_path):
     broker = start_broker()
     fill_topic(broker, "a")

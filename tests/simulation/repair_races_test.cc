@@ -1,5 +1,6 @@
 // Combinations of disk faults that the random simulation has found.
 #include "disk_fault_testing.h"
+#include "protocol/messages/delete_records.h"
 #include "record/builder.h"
 #include "storage/health/replica_health.h"
 
@@ -105,6 +106,16 @@ TEST_F(CombinedFaultsTest, ALastLeaderThatAnotherReplicaShowsToBeShortWaitsForTh
   EXPECT_FALSE(cluster_.replica(1, orders_));
   cluster_.start(3);
   expect_healed();
+}
+
+TEST_F(CombinedFaultsTest, DeletedRecordsDoNotReturnWhenTheLastLeaderLosesItsCheckpoint) {
+  const protocol::DeleteRecordsRequest request{.topics = {{orders_.topic, {{0, 7}}}}, .timeout_ms = 5'000};
+  cluster_.call<protocol::DeleteRecordsResponse>(1, request);
+  stop_all();
+  disk(1).remove_file("/data/log-start-offset-checkpoint").value();
+  start_all();
+  wait_until_healed();
+  for (const int node : {1, 2, 3}) EXPECT_EQ(cluster_.log(node, orders_).log_start_offset(), Offset{7}) << node;
 }
 
 // Figure 8 of the Raft paper: the log with the highest last epoch lacks a committed record.

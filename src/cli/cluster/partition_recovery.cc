@@ -210,6 +210,9 @@ Outcome<bool> PartitionRecovery::finish(ReplicaSurvey& survey, const PartitionKe
     if (!elected) {
       session_.out.print("{}: the election of broker {} failed: {}\n", label_of(key), chosen->broker,
                          client::to_java(elected.error()));
+      session_.out.print(
+          "{}: if its replica still waits for a repair, the broker's log names the cause and the way out.\n",
+          label_of(key));
       return false;
     }
     TRY(wait_for_leader(partition));

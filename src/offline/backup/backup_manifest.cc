@@ -108,6 +108,9 @@ Result<BackupManifest> parse_manifest(std::string_view text) {
 }
 
 Result<BackupManifest> read_manifest(io::FileSystem& fs, const io::Path& backup) {
+  if (TRY(fs.exists(backup)) && !TRY(fs.exists(io::join(backup, kManifest)))) {
+    return Error{Errc::not_found, fmt::format("{} is not a complete backup: it has no {}", backup, kManifest)};
+  }
   const ByteVector bytes = TRY(io::read_file(fs, io::join(backup, kManifest), ByteCount{2 * GiB}));
   return parse_manifest(as_text(bytes));
 }

@@ -436,20 +436,18 @@ class Repair {
     return true;
   }
 
-  // The broker must not take the gaps for new faults. It still compares its log with the other replicas before it
-  // leads.
-  Result<void> record_accepted_loss(const Place& place, const PartitionRepair& plan) {
+  // The broker must not take the gaps of an only replica for new faults. Any other asks the other replicas for them.
+  Result<void> record_accepted_loss(const Place& place, const PartitionRepair& plan, storage::ReplicaHealth health) {
     const Offset log_end = log_ends_.at(plan.partition);
-    const bool is_replicated = place.membership.has_other_replicas(plan.partition);
-    tell(plan.directory, fmt::format("{}: gaps below offset {} are accepted", storage::kReplicaHealthFile, log_end),
-         [&](JsonLine& line) { line.text("action", "accept").number("sparse_below", log_end.value); });
-    if (is_dry_) return {};
-    // The broker prefers the log of another replica that turns out to be whole.
-    return storage::write_replica_health(fs_, plan.directory,
-                                         {.is_stale = is_replicated,
-                                          .is_short = is_replicated,
-                                          .sparse_below = log_end,
-                                          .cause = "a loss was accepted with `cordwood repair`"});
+    const auto add_json = [&](JsonLine& line) { line.text("action", "accept").number("sparse_below", log_end.value); };
+    if (place.membership.has_other_replicas(plan.partition)) {
+      tell(plan.directory, "the loss is accepted. The broker still copies any of these records that another replica has", add_json);
+      health = with_accepted_loss(std::move(health), plan.salvage);
+    } else {
+      tell(plan.directory, fmt::format("{}: gaps below offset {} are accepted", storage::kReplicaHealthFile, log_end), add_json);
+      health = {.sparse_below = log_end};
+    }
+    return is_dry_ ? Result<void>() : storage::write_replica_health(fs_, plan.directory, health);
   }
 
   // --- a partition ---
@@ -491,14 +489,16 @@ class Repair {
         return {};
       }
       // If the repair is interrupted, the broker must still know that the log is incomplete.
-      if (!is_dry_ && !faults.is_intact()) TRY(storage::add_replica_faults(fs_, directory, faults));
       health.add(faults);
+      if (!is_dry_ && !health.is_intact()) {
+        TRY(storage::add_replica_faults(fs_, directory, with_accepted_loss(health, plan.salvage)));
+      }
     }
     if (!plan.is_needed() || TRY(was_only_killed(place, plan))) {
       if (health.is_intact() || !options_.has("accept-loss")) return {};
       has_lost_ = has_lost_ || !health.suspect_offsets.empty() || health.committed_end > plan.check.log_end;
       ++mended_;
-      return record_accepted_loss(place, plan);
+      return record_accepted_loss(place, plan, health);
     }
     progress.clear();
     report_findings(plan);
@@ -524,7 +524,7 @@ class Repair {
     }
     ++mended_;
     if (place.membership.is_member() && (plan.loses_something() || !health.is_intact()))
-      TRY(record_accepted_loss(place, plan));
+      TRY(record_accepted_loss(place, plan, health));
     // None of them may tell of offsets that the log has not any more.
     for (const char* name :
          {storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint, storage::kCleanerCheckpoint}) {

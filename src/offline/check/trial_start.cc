@@ -12,6 +12,7 @@
 #include "broker/dynamic_settings.h"
 #include "broker/preflight/cluster_watch.h"
 #include "broker/preflight/settings_check.h"
+#include "storage/health/replica_health.h"
 
 namespace cordwood::offline {
 namespace {
@@ -56,9 +57,12 @@ TrialStart::TrialStart(cli::Session& session, broker::Config config)
       overlay_(session.files, clock_),
       report_(broker::preflight::examine(session.files, config)),
       node_id_(config.node_id) {
-  if (report_.is_member_directory) {
+  // A member fetches a corrupt or missing metadata log again.
+  const Result<bool> is_marked = session.files.exists(io::join(config.log_dirs.front(), storage::kMemberFile));
+  if (report_.is_member_directory || (!report_.image && is_marked && *is_marked)) {
     config.is_cluster_member = true;
     report_ = broker::preflight::examine(session.files, config);
+    report_.is_member_directory = true;
   }
   if (std::ranges::none_of(report_.findings, &broker::preflight::Finding::rejects_start)) {
     start(session, std::move(config));

@@ -216,7 +216,7 @@ class Verify {
       }
     }
     if (task.health.is_intact()) return;
-    const bool lacks_records = !task.health.suspect_offsets.empty() || task.health.committed_end > check.log_end;
+    const bool lacks_records = task.health.has_holes() || task.health.committed_end > check.log_end;
     if (lacks_records) {
       ++damages_;
       ++replica_damages_;

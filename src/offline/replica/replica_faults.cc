@@ -147,12 +147,27 @@ storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& d
   return faults;
 }
 
+storage::ReplicaHealth with_accepted_loss(storage::ReplicaHealth health, const storage::Salvage& salvage) {
+  storage::OffsetRanges lost;
+  for (const storage::LostOffsets& range : salvage.lost) {
+    if (const Offset end = range.end.value_or(salvage.log_end); end > range.first) lost[range.first] = end;
+  }
+  health.add({.is_short = true, .given_up = std::move(lost)});
+  health.committed_end = Offset{0};
+  health.clean_segments = {};
+  health.cause = "a loss was accepted with `cordwood repair`";
+  return health;
+}
+
 std::string describe_health(const storage::ReplicaHealth& health) {
   std::vector<std::string> parts;
   if (!health.suspect_offsets.empty()) {
     parts.push_back(fmt::format("the {} {} may be corrupt or missing",
                                 health.suspect_offsets.size() == 1 ? "segment with offset" : "segments with offsets",
                                 fmt::join(health.suspect_offsets, ", ")));
+  }
+  for (const auto& [from, to] : health.given_up) {
+    parts.push_back(fmt::format("offsets {} to {} are given up unless another replica has them", from, to.value - 1));
   }
   if (health.is_stale) parts.emplace_back("the whole log must be copied again if another replica is complete");
   if (health.is_short) {

@@ -10,6 +10,7 @@
 #include "io/file_system.h"
 #include "offline/check/missing_records.h"
 #include "storage/check/partition_check.h"
+#include "storage/check/salvage.h"
 #include "storage/health/replica_health.h"
 
 namespace cordwood::offline {
@@ -24,6 +25,9 @@ storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& d
                                            const TopicPartition& partition, const storage::PartitionCheck& check,
                                            const Checkpoints& checkpoints, const storage::ReplicaHealth& known,
                                            std::optional<LeaderEpoch> leader_epoch);
+
+// Returns the health of a replica whose log `repair --accept-loss` has changed according to `salvage`.
+storage::ReplicaHealth with_accepted_loss(storage::ReplicaHealth health, const storage::Salvage& salvage);
 
 // Returns what is wrong with a replica that is not intact, such as "the segment with offset 7 may be corrupt or
 // missing".

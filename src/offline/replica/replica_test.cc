@@ -151,8 +151,11 @@ TEST_F(MemberTools, KeepTheCheckpointEntriesOfAMissingPartition) {
 TEST_F(MemberTools, NeverMakeAMembersCrashLookClean) {
   storage::remove_clean_shutdown(fs_, "/data").value();
   set_checkpoint(storage::kRecoveryPointCheckpoint, {{kPartition, Offset{22}}});
-  put_file(fs_, file(85), read(file(85)) + "torn");
+  const std::string intact = read(file(85));
+  put_file(fs_, file(85), intact + "torn");
   EXPECT_THAT(succeed(repair_command, {"/data"}).out, HasSubstr("no committed record is known to be missing"));
+  EXPECT_THAT(run(roll_command, {"/data"}).err, HasSubstr("a crash has torn its last batch"));
+  put_file(fs_, file(85), intact);
   succeed(roll_command, {"/data"});
   EXPECT_TRUE(health().is_intact());
   EXPECT_FALSE(storage::read_clean_shutdown(fs_, "/data").value());
@@ -217,18 +220,20 @@ TEST_P(FaultyReplica, IsMarkedAndOtherwiseLeftAlone) {
   EXPECT_THAT(run(find_command, {"/data", "--count"}).err, HasSubstr("marked as incomplete"));
 }
 
-TEST_P(FaultyReplica, KeepsItsGapsOnceTheLossIsAccepted) {
-  inject();
+TEST_P(FaultyReplica, StillAsksTheOthersOnceTheLossIsAccepted) {
+  const storage::ReplicaHealth faults = inject();
   succeed(repair_command, {"/data"});
   const CommandRun accepted = run(repair_command, {"/data", "--accept-loss"});
   EXPECT_EQ(accepted.code, 1) << accepted.out << accepted.err;
-  const storage::ReplicaHealth expected{
-      .is_stale = true, .is_short = true, .sparse_below = kEnd, .cause = health().cause};
-  EXPECT_EQ(health(), expected);
+  const storage::ReplicaHealth marked = health();
+  EXPECT_TRUE(marked.is_short);
+  EXPECT_EQ(marked.committed_end, Offset{0});
+  EXPECT_EQ(marked.sparse_below, Offset{0});
+  EXPECT_EQ(marked.suspect_offsets, faults.suspect_offsets);
+  if (GetParam() == Fault::flipped_byte) EXPECT_EQ(marked.given_up.size(), 2u);
   EXPECT_EQ(storage::read_clean_shutdown(fs_, "/data").value()->broker_epoch, -1);
-  succeed(verify_command, {"/data"});
   succeed(repair_command, {"/data"});
-  EXPECT_EQ(health(), expected);
+  EXPECT_EQ(health().given_up, marked.given_up);
 }
 
 INSTANTIATE_TEST_SUITE_P(Faults, FaultyReplica,
@@ -288,6 +293,14 @@ TEST_F(MemberTools, RecognizeAMemberWithoutItsMetadata) {
   succeed(repair_command, {"/data"});
   EXPECT_THAT(health().suspect_offsets, ElementsAre(Offset{22}));
   EXPECT_EQ(files_without_marks(), before);
+}
+
+TEST_F(MemberTools, KnowThatAMemberStartsWithCorruptMetadata) {
+  put_file(fs_, io::join(io::join("/data", kMetadataPartition), metadata::snapshot_file_name({Offset{10}, 1})),
+           "corrupt");
+  EXPECT_THAT(run(verify_command, {"/data"}).out, HasSubstr("would not start"));
+  put_file(fs_, io::join("/data", storage::kMemberFile), "");
+  EXPECT_THAT(run(verify_command, {"/data"}).out, Not(HasSubstr("would not start")));
 }
 
 TEST_F(MemberTools, WarnWhenTheyCopyAReplica) {

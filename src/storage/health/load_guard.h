@@ -75,6 +75,10 @@ class LoadGuard {
   Result<void> note_suspect(Offset offset) { return save({.suspect_offsets = {offset}}); }
   // The log may have lost records at its end.
   Result<void> note_short(Offset committed_end, std::string cause);
+  // The log must be compared with the others before it leads, although it may well be intact.
+  Result<void> note_unproven(std::string cause) {
+    return save({.is_short = true, .cause = std::move(cause), .is_unproven = true});
+  }
 
  private:
   Result<void> save(const ReplicaHealth& faults);

@@ -52,7 +52,8 @@ std::optional<ReplicaHealth> parse_replica_health(std::string_view text) {
   const auto optional_offset = [&](const char* key) { return values.contains(key) ? offset(key) : Offset{0}; };
   const std::optional<std::vector<Offset>> suspects = parse_health_list(values["suspect.offsets"]);
   const std::optional<std::vector<Offset>> segments = parse_health_list(values["clean.segments"]);
-  if (!suspects || !segments || segments->size() % 2 != 0) return std::nullopt;
+  const std::optional<std::vector<Offset>> ranges = parse_health_list(values["given.up"]);
+  if (!suspects || !segments || !ranges || segments->size() % 2 != 0 || ranges->size() % 2 != 0) return std::nullopt;
   ReplicaHealth health{.suspect_offsets = {suspects->begin(), suspects->end()},
                        .is_stale = flag("stale"),
                        .is_short = flag("short"),
@@ -67,6 +68,7 @@ std::optional<ReplicaHealth> parse_replica_health(std::string_view text) {
   for (std::size_t i = 0; i < segments->size(); i += 2) {
     health.clean_segments.sizes[(*segments)[i]] = ByteCount{(*segments)[i + 1].value};
   }
+  for (std::size_t i = 0; i < ranges->size(); i += 2) health.given_up[(*ranges)[i]] = (*ranges)[i + 1];
   return is_valid ? std::optional(std::move(health)) : std::nullopt;
 }
 
@@ -79,6 +81,9 @@ std::string format_replica_health(const ReplicaHealth& health) {
   if (health.may_diverge) text += "may.diverge=true\n";
   if (health.unordered_below > Offset{0}) text += fmt::format("unordered.below={}\n", health.unordered_below);
   if (health.compacted_below > Offset{0}) text += fmt::format("compacted.below={}\n", health.compacted_below);
+  std::vector<std::string> ranges;
+  for (const auto& [from, to] : health.given_up) ranges.push_back(fmt::format("{}:{}", from, to));
+  if (!ranges.empty()) text += fmt::format("given.up={}\n", fmt::join(ranges, ","));
   std::vector<std::string> segments;
   for (const auto& [base, size] : health.clean_segments.sizes) segments.push_back(fmt::format("{}:{}", base, size));
   if (segments.empty()) return text;
@@ -92,6 +97,7 @@ void ReplicaHealth::add(const ReplicaHealth& other) {
   if (is_intact() || cause.empty() || (!has_evidence() && other.has_evidence())) cause = other.cause;
   if (other.is_short) is_unproven = other.is_unproven && (!is_short || is_unproven);
   suspect_offsets.insert(other.suspect_offsets.begin(), other.suspect_offsets.end());
+  for (const auto& [from, to] : other.given_up) given_up[from] = std::max(given_up[from], to);
   is_stale = is_stale || other.is_stale;
   is_short = is_short || other.is_short;
   may_diverge = may_diverge || other.may_diverge;
@@ -109,8 +115,13 @@ void ReplicaHealth::clear_short() {
 
 void ReplicaHealth::clear_faults() {
   suspect_offsets.clear();
+  given_up.clear();
   is_stale = false;
   clear_short();
+}
+
+bool overlaps(const OffsetRanges& ranges, Offset from, Offset to) {
+  return std::ranges::any_of(ranges, [&](const auto& range) { return range.first < to && from < range.second; });
 }
 
 Result<ReplicaHealth> read_replica_health(io::FileSystem& fs, const io::Path& partition_directory) {

@@ -30,6 +30,9 @@ struct CleanSegments {
   bool operator==(const CleanSegments&) const = default;
 };
 
+// Maps the first offset of each range to its end, which is exclusive.
+using OffsetRanges = std::map<Offset, Offset>;
+
 struct ReplicaHealth {
   // The segments that hold these offsets may be corrupt, short or missing. The log stays closed until they are checked.
   std::set<Offset> suspect_offsets;
@@ -52,8 +55,12 @@ struct ReplicaHealth {
   // Leader epochs below this offset need not ascend. A controller from a backup leaves such a log.
   Offset unordered_below{0};
   CleanSegments clean_segments;
+  // The offsets that `repair --accept-loss` has given up. The other replicas are asked for them first. The markers and
+  // empty batches that the tool has put there are neither served nor used unless no replica has those offsets.
+  OffsetRanges given_up;
 
-  bool needs_repair() const { return !suspect_offsets.empty() || is_stale; }
+  bool has_holes() const { return !suspect_offsets.empty() || !given_up.empty(); }
+  bool needs_repair() const { return has_holes() || is_stale; }
   bool is_intact() const { return !needs_repair() && !is_short; }
   bool has_evidence() const { return needs_repair() || (is_short && !is_unproven); }
   // Adds the faults of `other`, but not its clean segments.
@@ -62,6 +69,9 @@ struct ReplicaHealth {
   void clear_faults();
   bool operator==(const ReplicaHealth&) const = default;
 };
+
+// Whether any of `ranges` has an offset from `from` to `to`, exclusive.
+bool overlaps(const OffsetRanges& ranges, Offset from, Offset to);
 
 // A missing file stands for an intact replica, and a malformed one for a short replica. Errors: io.
 Result<ReplicaHealth> read_replica_health(io::FileSystem& fs, const io::Path& partition_directory);

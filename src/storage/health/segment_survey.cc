@@ -40,10 +40,16 @@ class ZeroingSource final : public ByteSource {
 // Takes the batches with a valid checksum in file order, and judges each once it has seen the next.
 class SurveyBuilder {
  public:
-  SurveyBuilder(ByteCount size, Offset base, std::optional<Offset> next_base, SequenceRules rules)
-      : next_base_(next_base), rules_(rules), survey_{.end_offset = base, .size = size}, hole_{.segment = base} {}
+  SurveyBuilder(ByteCount size, Offset base, std::optional<Offset> next_base, SequenceRules rules,
+                const OffsetRanges& given_up)
+      : next_base_(next_base),
+        rules_(rules),
+        given_up_(given_up),
+        survey_{.end_offset = base, .size = size},
+        hole_{.segment = base} {}
 
   void add(const BatchInfo& batch) {
+    if (is_given_up(batch.last_offset)) return;
     if (held_) judge(*held_, &batch);
     held_ = batch;
   }
@@ -58,6 +64,14 @@ class SurveyBuilder {
   int clean_gaps() const { return clean_gaps_; }
 
  private:
+  bool is_given_up(Offset offset) const {
+    return offset < Offset{INT64_MAX} && overlaps(given_up_, offset, next(offset));
+  }
+
+  bool is_allowed_gap_end(Offset base) const {
+    return base <= rules_.sparse_below || is_given_up(base - OffsetDelta{1});
+  }
+
   bool is_in_range(const BatchInfo& batch) const {
     return batch.base_offset >= survey_.end_offset && batch.last_offset >= batch.base_offset &&
            batch.last_offset < next_base_.value_or(Offset{INT64_MAX}) &&
@@ -88,7 +102,7 @@ class SurveyBuilder {
     const bool is_possible = is_in_range(batch) && has_possible_epoch(batch);
     const bool continues = batch.base_offset == survey_.end_offset;
     const std::optional<Offset> successor = following != nullptr ? following->base_offset : next_base_;
-    const bool may_follow_gap = batch.magic < 2 || batch.base_offset <= rules_.sparse_below;
+    const bool may_follow_gap = batch.magic < 2 || is_allowed_gap_end(batch.base_offset);
     if (is_possible && following != nullptr) {
       // Either of two batches that are out of order may be the wrong one.
       const bool offsets_clash = !continues && (may_follow_gap || is_within_reach(batch)) && is_in_range(*following) &&
@@ -97,7 +111,7 @@ class SurveyBuilder {
           batch.magic == 2 && has_possible_epoch(*following) && !rules_.allows_epoch(*following, batch.leader_epoch);
       contradicts_next_ = offsets_clash || epochs_clash;
       if (following->position == batch.end() && following->base_offset > next(batch.last_offset) &&
-          following->base_offset > rules_.sparse_below) {
+          !is_allowed_gap_end(following->base_offset)) {
         ++clean_gaps_;
       }
     }
@@ -136,7 +150,8 @@ class SurveyBuilder {
 
   void close_hole(FilePosition end, std::optional<Offset> to, std::int32_t epoch_after) {
     const bool has_gap = to && *to > survey_.end_offset;
-    if (end == hole_.start && (!has_gap || *to <= rules_.sparse_below)) {
+    const bool is_allowed = !has_gap || (*to <= rules_.sparse_below && !overlaps(given_up_, survey_.end_offset, *to));
+    if (end == hole_.start && is_allowed) {
       if (has_gap) survey_.last_gap_end = *to;
       return;
     }
@@ -155,6 +170,7 @@ class SurveyBuilder {
 
   const std::optional<Offset> next_base_;
   const SequenceRules rules_;
+  const OffsetRanges& given_up_;
   SegmentSurvey survey_;
   Hole hole_;                        // what has followed the last trusted batch
   OffsetDelta doubtful_offsets_{0};  // how many its doubtful batches span
@@ -186,14 +202,15 @@ Result<SegmentSurvey> survey_readable_runs(const ByteSource& file, const std::ve
 }  // namespace
 
 Result<SegmentSurvey> survey_segment(const ByteSource& file, ByteCount size, Offset base,
-                                     std::optional<Offset> next_base, SequenceRules rules) {
+                                     std::optional<Offset> next_base, SequenceRules rules,
+                                     const OffsetRanges& given_up) {
   const std::vector<ReadableRun> runs = TRY(find_readable(file, FilePosition{0}, FilePosition{size.value}, base));
-  SurveyBuilder strict(size, base, next_base, rules);
+  SurveyBuilder strict(size, base, next_base, rules, given_up);
   SegmentSurvey survey = TRY(survey_readable_runs(file, runs, strict));
   if (strict.clean_gaps() <= 2) return survey;
   // The segment was compacted, perhaps under an earlier cleanup.policy.
   rules.sparse_below = Offset{INT64_MAX};
-  SurveyBuilder lenient(size, base, next_base, rules);
+  SurveyBuilder lenient(size, base, next_base, rules, given_up);
   return survey_readable_runs(file, runs, lenient);
 }
 

@@ -16,6 +16,11 @@ namespace cordwood::storage {
 
 Result<Offset> guarded_log_start(const OpenOptions& options, EpochEntry first_epoch, Offset first_segment) {
   const Offset checkpointed = options.log_start_checkpoint;
+  // Deleted records would return. The others show whether the first batches merely have no epoch.
+  const Offset explained_below = std::max({checkpointed, first_segment, options.guard->rules().sparse_below});
+  if (first_epoch.start_offset > explained_below && !options.config.cleanup_compact) {
+    TRY(options.guard->note_unproven(fmt::format("{} may have lost its entry", kLogStartCheckpoint)));
+  }
   if (checkpointed <= std::max(first_epoch.start_offset, first_segment)) return checkpointed;
   // The replica learns the right start from the others.
   TRY(options.guard->note_short(

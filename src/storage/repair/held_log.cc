@@ -41,6 +41,24 @@ Result<std::set<Offset>> list_segments(io::FileSystem& fs, const io::Path& direc
   return segments;
 }
 
+std::set<Offset> suspects_in(const ReplicaHealth& health, const std::set<Offset>& segments) {
+  std::set<Offset> suspects = health.suspect_offsets;
+  for (const auto& [from, to] : health.given_up) {
+    suspects.insert(from);
+    if (from < to) suspects.insert(segments.lower_bound(from), segments.lower_bound(to));
+  }
+  return suspects;
+}
+
+// Holes are filled in the order of their offsets.
+OffsetRanges ranges_from(const OffsetRanges& ranges, Offset start) {
+  OffsetRanges rest;
+  for (const auto& [from, to] : ranges) {
+    if (to > start) rest[std::max(from, start)] = std::max(rest[std::max(from, start)], to);
+  }
+  return rest;
+}
+
 // The epoch file may have been rebuilt from a corrupt batch in the hole. Without the file, the next load rebuilds it.
 Result<void> forget_impossible_epochs(io::FileSystem& fs, const io::Path& directory, const Hole& hole) {
   const io::Path path = io::join(directory, kLeaderEpochCheckpoint);
@@ -180,7 +198,7 @@ Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
   const std::optional<Offset> next_base = following == segments_->end() ? std::nullopt : std::optional(*following);
   const OpenSegment segment = TRY(open_segment(base));
   const SequenceRules rules = SequenceRules::of(state, own_max_epoch_ ? own_max_epoch_->value : max_epoch_);
-  SegmentSurvey found = TRY(survey_segment(*segment.file, segment.size, base, next_base, rules));
+  SegmentSurvey found = TRY(survey_segment(*segment.file, segment.size, base, next_base, rules, state.given_up));
   if (next_base) {
     const FilePosition end{segment.size.value};
     const bool ends_with_hole = !found.holes.empty() && found.holes.back().from == found.end_offset;
@@ -210,11 +228,13 @@ Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
 
 std::optional<Hole> HeldLog::missing_start() {
   const ReplicaHealth state = health();
-  if (state.suspect_offsets.empty() || segments_->empty()) return std::nullopt;
-  const Offset from = std::max(*state.suspect_offsets.begin(), checkpoints().log_start);
+  const std::set<Offset> suspects = suspects_in(state, *segments_);
+  if (suspects.empty() || segments_->empty()) return std::nullopt;
+  const Offset from = std::max(*suspects.begin(), checkpoints().log_start);
   const Offset first_base = *segments_->begin();
   if (from >= first_base) return std::nullopt;
-  const bool is_accepted = !config_.cleanup_compact && first_base <= state.sparse_below;
+  const bool is_accepted =
+      !config_.cleanup_compact && first_base <= state.sparse_below && !overlaps(state.given_up, from, first_base);
   if (is_accepted && lone_indexes(fs_, directory_, from, first_base).empty()) return std::nullopt;
   return Hole{.segment = from, .from = from, .to = first_base};
 }
@@ -227,7 +247,7 @@ Result<std::optional<Hole>> HeldLog::next_hole() {
     return hole;
   }
   Offset last_gap_end{0};
-  for (const Offset suspect : health().suspect_offsets) {
+  for (const Offset suspect : suspects_in(health(), *segments_)) {
     const auto following = segments_->upper_bound(suspect);
     if (following == segments_->begin()) continue;
     const Offset base = *std::prev(following);
@@ -241,6 +261,7 @@ Result<std::optional<Hole>> HeldLog::next_hole() {
   TRY(remove_indexes_without_segment());
   TRY(update_health([&](ReplicaHealth& health) {
     health.suspect_offsets.clear();
+    health.given_up.clear();
     health.sparse_below = std::max(health.sparse_below, last_gap_end);
   }));
   return std::optional<Hole>();
@@ -348,7 +369,8 @@ Result<void> HeldLog::begin_fill(const Hole& hole) {
   const bool rewrites = has_segment && hole.start < FilePosition{old.size.value};
   LogSplice splice = TRY(LogSplice::begin(fs_, directory_, rewrites ? hole.segment : hole.from, config_.segment_bytes));
   if (rewrites) TRY(splice.copy(*old.file, FilePosition{0}, hole.start));
-  staged_ = Staged{std::move(splice), rewrites ? std::optional(hole) : std::nullopt, false, hole.from};
+  staged_ = Staged{std::move(splice), rewrites ? std::optional(hole) : std::nullopt, false, hole.from,
+                   hole.to.value_or(hole.from)};
   return {};
 }
 
@@ -384,6 +406,28 @@ Result<void> HeldLog::stage(std::span<const BatchToAppend> batches) {
   return staged_->splice.append(batches);
 }
 
+Result<void> HeldLog::stage_substitutes(const Hole& hole, Offset from, Offset to) {
+  ByteVector bytes;
+  {
+    const MutexLock lock(files_mu_);
+    TRY(prepare());
+    const OffsetRanges given_up = health().given_up;
+    if (hole.size() == ByteCount{0} || !overlaps(given_up, from, to)) return {};
+    const OpenSegment segment = TRY(open_segment(hole.segment));
+    for (const ReadableRun& run : TRY(find_readable(*segment.file, hole.start, hole.end, hole.segment))) {
+      BatchScan scan(*segment.file, run.start, run.end);
+      while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
+        if (batch->base_offset < from || batch->last_offset >= to) continue;
+        if (!overlaps(given_up, batch->last_offset, next(batch->last_offset))) continue;
+        const std::size_t staged = bytes.size();
+        bytes.resize(staged + static_cast<std::size_t>(batch->size.value));
+        TRY(segment.file->read_at(batch->position, std::span(bytes).subspan(staged)));
+      }
+    }
+  }
+  return stage(split_replicated_batches(bytes).batches);
+}
+
 Result<void> HeldLog::commit(const Change& change) {
   const MutexLock lock(files_mu_);
   TRY(prepare_to_change());
@@ -409,16 +453,22 @@ Result<void> HeldLog::commit(const Change& change) {
   const bool reaches_next_segment = !replaces_all && following != segments_->end();
   const Offset filled_to = !reaches_next_segment ? from : staged_->hole ? staged_->hole->to.value_or(from) : *following;
   const bool ends_segment = reaches_next_segment && filled_to == *following;
-  TRY(install(std::move(replaced), replaces_all ? std::optional(Offset{0}) : std::nullopt));
+  const Offset hole_end = staged_->to;
+  // The tool has rebuilt the later producer snapshots and transaction indexes without these records.
+  const bool was_given_up = overlaps(health().given_up, from, hole_end);
+  TRY(install(std::move(replaced),
+              replaces_all || was_given_up ? std::optional(replaces_all ? Offset{0} : from) : std::nullopt));
   for (const io::Path& index : lone_indexes(fs_, directory_, from, filled_to)) TRY(fs_.remove_file(index));
   // A crash before this leaves gaps that are checked with the other replicas once more.
   return update_health([&](ReplicaHealth& health) {
     health.sparse_below = std::max(health.sparse_below, change.last_gap_end);
     health.unordered_below = std::max(health.unordered_below, change.unordered_end);
+    health.given_up = ranges_from(health.given_up, hole_end);
     // They would be taken for evidence against whatever gap is left there.
     if (ends_segment) std::erase_if(health.suspect_offsets, [&](Offset one) { return one >= from && one < filled_to; });
     if (!replaces_all) return;
     health.suspect_offsets.clear();
+    health.given_up.clear();
     health.is_stale = false;
   });
 }

@@ -97,6 +97,8 @@ class HeldLog {
   Result<void> begin_extension();
   Result<void> begin_replacement(Offset log_start);
   Result<void> stage(std::span<const BatchToAppend> batches);
+  // Stages the batches that `repair --accept-loss` has put into `hole` from `from` to `to`, exclusive.
+  Result<void> stage_substitutes(const Hole& hole, Offset from, Offset to);
   struct Change {
     Offset last_gap_end{0};     // of the staged batches
     Offset unordered_end{0};    // of the last of them whose leader epoch is lower than that before it
@@ -123,6 +125,7 @@ class HeldLog {
     std::optional<Hole> hole;
     bool replaces_all = false;
     Offset from;
+    Offset to{0};  // of the hole that is filled
   };
   struct OpenSegment {
     std::shared_ptr<const ByteSource> file;

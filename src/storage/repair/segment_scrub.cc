@@ -101,6 +101,8 @@ Result<std::optional<BatchFault>> SegmentScrub::verify(const Segment& segment, B
   const std::shared_ptr<io::File> file = TRY(fs_.open(segment.path_of(kLogSuffix), io::OpenMode::read));
   const auto visit = [this](const BatchInfo& batch, BytesView bytes) {
     if (txn_index_ && batch.magic == 2) txn_index_->see(record::BatchView(bytes).header(), bytes);
+    has_inner_gap_ = has_inner_gap_ || batch.base_offset > next_offset_;
+    next_offset_ = next(batch.last_offset);
     if (offset_index_) offset_index_->see(batch);
     if (time_index_) time_index_->see(batch);
   };
@@ -131,6 +133,7 @@ SegmentScrub::Progress SegmentScrub::check(PartitionLog& log, ByteCount budget) 
   const Result<std::optional<BatchFault>> checked = verify(*segment, budget);
   Progress progress{.bytes = position_ - from, .is_done = !checked || checked->has_value() || position_ >= end_};
   if (!progress.is_done || !is_unchanged(log)) return progress;
+  progress.is_sound = checked && !*checked;
   if (checked) {
     progress.fault = *checked;
     if (!progress.fault && !indexes_fit()) {

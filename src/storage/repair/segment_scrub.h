@@ -20,9 +20,15 @@ class SegmentScrub {
 
   Offset base_offset() const { return base_offset_; }
 
+  // Of the batches that have been checked.
+  Offset next_offset() const { return next_offset_; }
+  bool has_inner_gap() const { return has_inner_gap_; }
+  Offset end_offset() const { return end_offset_; }  // the base offset of the next segment
+
   struct Progress {
     ByteCount bytes;
     bool is_done = false;
+    bool is_sound = false;  // all its batches were read and are intact
     std::optional<BatchFault> fault;
   };
   // Reads about `budget` bytes. If an index turns out to be wrong, it asks the log to rebuild it. A segment that the
@@ -44,6 +50,8 @@ class SegmentScrub {
   const FilePosition end_;
   BatchVerifier verifier_;
   FilePosition position_{0};
+  Offset next_offset_ = base_offset_;
+  bool has_inner_gap_ = false;
   // Absent if the file could not be read.
   std::optional<OffsetIndexFollower> offset_index_;
   std::optional<TimeIndexFollower> time_index_;

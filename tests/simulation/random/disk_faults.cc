@@ -447,6 +447,8 @@ bool DiskFaults::restore(NodeId node) {
 }
 
 void DiskFaults::run_tool(NodeId node) {
+  // This is a mistake while another replica has the records, but it must not cost them.
+  if (world_.one_in(4)) return run_repair_accepting_loss(node);
   run_tool(node,
            *world_.any_of<const cli::Command*>(
                {&offline::repair_command, &offline::repair_command, &offline::reindex_command, &offline::roll_command}),

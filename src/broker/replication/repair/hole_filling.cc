@@ -143,7 +143,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     if (cursor_ >= to_) return commit(false);
     if (index == 0) {
       next_ = Offset{INT64_MAX};
-      is_gap_compacted_ = has_other_batch_ = false;
+      has_peer_with_gap_ = has_other_batch_ = false;
     }
     if (index == step_.peers.replicas.size()) return pass_gap();
     copy_from(index, range_for(step_.peers.replicas[index]), [this, index](const CopiedRange& copied) {
@@ -154,7 +154,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       }
       has_other_batch_ = has_other_batch_ || copied.has_other_batch;
       if (copied.end == CopiedRange::End::lacking) next_ = std::min(next_, copied.next);
-      is_gap_compacted_ = is_gap_compacted_ || (step_.is_compacted && copied.is_compacted);
+      has_peer_with_gap_ = has_peer_with_gap_ || copied.is_compacted;
       fill_from(index + 1);
     });
   }
@@ -188,7 +188,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       takes_any_below_ = committed_end;
       return fill_from(0);
     }
-    if (is_gap_compacted_) {
+    if (has_peer_with_gap_ && step_.is_compacted) {
       may_lack_tombstone_ = true;
       return skip_to(std::min(next_, to_));
     }
@@ -199,7 +199,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     if (!lost_from_) lost_from_ = cursor_;
     lost_to_ = ++gaps_ > kMaxFruitlessGaps ? to_ : std::min(next_, to_);
     min_base_ = lost_to_;
-    skip_to(lost_to_);
+    if (succeeds(step_.log->stage_substitutes(hole_, cursor_, lost_to_))) skip_to(lost_to_);
   }
 
   void skip_to(Offset offset) {
@@ -209,15 +209,19 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
 
   // Without its marker, a transaction would stay open, or would share the fate of the producer's next one.
   bool may_accept_gap() {
+    // The operator has accepted the loss, here or on the peer.
+    if (has_peer_with_gap_ || storage::overlaps(step_.log->health().given_up, cursor_, std::min(next_, to_)))
+      return true;
     if (hole_.size() == hole_.doubtful_bytes) return true;
     const Result<bool> is_risky = step_.log->may_hide_transactions(hole_);
     if (!is_risky) {
       step_.done(is_risky.error());
     } else if (*is_risky) {
       give_up({RepairOutcome::Kind::needs_operator,
-               fmt::format("no replica has offset {}, which may belong to a transaction. Restore the segment from a "
-                           "backup, or stop this broker and run `cordwood repair --accept-loss` on its log directory",
-                           cursor_),
+               fmt::format(
+                   "no replica has offset {}, which may belong to a transaction. Restore the segment from a "
+                   "backup, or stop this broker and run `cordwood repair --accept-loss` on {}. One replica is enough",
+                   cursor_, step_.log->directory()),
                {},
                true});
     }
@@ -284,8 +288,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   int gaps_ = 0;
   bool has_failed_peer_ = false;
   bool may_lack_tombstone_ = false;
-  bool has_other_batch_ = false;   // a peer has a batch of another leader at the cursor
-  bool is_gap_compacted_ = false;  // a peer whose log is intact at the cursor has nothing there
+  bool has_other_batch_ = false;    // a peer has a batch of another leader at the cursor
+  bool has_peer_with_gap_ = false;  // a peer whose log is intact at the cursor has nothing there
 };
 
 }  // namespace

@@ -115,13 +115,13 @@ Result<void> LogRepairer::choose_step(const Round& round) {
     end_round(round.partition, Next::after_pause);
     return Result<void>();
   };
-  if (health.is_stale && health.suspect_offsets.empty()) {
+  if (health.is_stale && !health.has_holes()) {
     if (must_wait) return pause();
     const auto wait = [this, round](const RepairStep& step) {
       if (step.has_leader || !step.has_heard_all()) {
         return step.done(RepairOutcome{RepairOutcome::Kind::must_wait, "no other replica can be read to its end"});
       }
-      if (!round.log->health().suspect_offsets.empty()) return step.done(RepairOutcome());
+      if (round.log->health().has_holes()) return step.done(RepairOutcome());
       // No replica has more, so this one has missed nothing.
       if (const Result<void> released = release(round, std::nullopt); !released) step.done(released.error());
     };

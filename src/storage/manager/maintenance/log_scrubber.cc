@@ -1,5 +1,7 @@
 #include "storage/manager/maintenance/log_scrubber.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <functional>
 #include <utility>
@@ -67,6 +69,8 @@ bool LogScrubber::advance(ByteCount& budget) {
     remaining_.pop_back();
     next_segment_ = Offset{0};
     finding_.reset();
+    first_gap_.reset();
+    may_have_gaps_ = false;
     return true;
   }
   const SegmentScrub::Progress progress = segment_->check(*log, budget);
@@ -75,15 +79,27 @@ bool LogScrubber::advance(ByteCount& budget) {
     const MutexLock lock(mu_);
     status_.bytes += static_cast<std::uint64_t>(progress.bytes.value);
   }
-  if (progress.fault) report(*log, *progress.fault);
+  if (progress.fault) {
+    report(*log, progress.fault->suspect,
+           segment_file_name(segment_->base_offset(), kLogSuffix) + ": " + progress.fault->cause);
+  }
+  if (progress.is_sound) note_gaps(*log, *segment_);
   if (progress.is_done) next_segment_ = next(std::exchange(segment_, nullptr)->base_offset());
   return true;
 }
 
-void LogScrubber::report(PartitionLog& log, const BatchFault& fault) {
-  const std::string cause = segment_file_name(segment_->base_offset(), kLogSuffix) + ": " + fault.cause;
+void LogScrubber::note_gaps(const PartitionLog& log, const SegmentScrub& segment) {
+  may_have_gaps_ = may_have_gaps_ || segment.has_inner_gap() || log.config().cleanup_compact;
+  const Offset from = std::max({segment.next_offset(), log.log_start_offset(), log.integrity().health().sparse_below});
+  if (first_gap_ || from >= segment.end_offset()) return;
+  first_gap_ = {
+      from, fmt::format("{}: offsets {} to {} are missing after it",
+                        segment_file_name(segment.base_offset(), kLogSuffix), from, segment.end_offset().value - 1)};
+}
+
+void LogScrubber::report(PartitionLog& log, Offset suspect, const std::string& cause) {
   const bool is_watched = log.integrity().is_watched();
-  if (is_watched) log.integrity().report_corruption(fault.suspect, cause);
+  if (is_watched) log.integrity().report_corruption(suspect, cause);
   {
     const MutexLock lock(mu_);
     const bool is_known = status_.corrupt_logs.contains(log.partition());
@@ -99,6 +115,8 @@ void LogScrubber::report(PartitionLog& log, const BatchFault& fault) {
 }
 
 void LogScrubber::end_log(PartitionLog& log) {
+  if (first_gap_ && !may_have_gaps_ && !log.integrity().is_watched())
+    report(log, first_gap_->suspect, first_gap_->cause);
   log.integrity().set_scrubbed_at(env_.clock->now());
   const MutexLock lock(mu_);
   if (!finding_) status_.corrupt_logs.erase(log.partition());
@@ -120,7 +138,9 @@ void LogScrubber::begin_pass() {
   has_saved_position_ = true;
   const auto& [partition, offset] = *saved->begin();
   while (!remaining_.empty() && remaining_.back() < partition) remaining_.pop_back();
-  if (!remaining_.empty() && remaining_.back() == partition) next_segment_ = offset;
+  if (remaining_.empty() || remaining_.back() != partition) return;
+  next_segment_ = offset;
+  may_have_gaps_ = offset > Offset{0};
 }
 
 void LogScrubber::end_pass() {

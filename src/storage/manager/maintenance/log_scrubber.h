@@ -50,7 +50,8 @@ class LogScrubber {
   void step();
   // Returns false at the end of a pass.
   bool advance(ByteCount& budget);
-  void report(PartitionLog& log, const BatchFault& fault);
+  void note_gaps(const PartitionLog& log, const SegmentScrub& segment);
+  void report(PartitionLog& log, Offset suspect, const std::string& cause);
   void end_log(PartitionLog& log);
   void end_pass();
   void begin_pass();
@@ -66,6 +67,10 @@ class LogScrubber {
   Offset next_segment_{0};                 // no segment of that log below this base offset is left
   std::unique_ptr<SegmentScrub> segment_;
   std::optional<std::string> finding_;  // the first in that log
+  // Without other replicas, a gap between segments is a loss only if nothing shows that compaction or `repair` was
+  // there.
+  std::optional<BatchFault> first_gap_;
+  bool may_have_gaps_ = false;
   bool is_in_pass_ = false;
   bool has_saved_position_ = false;
   MonotonicNs pass_began_;
