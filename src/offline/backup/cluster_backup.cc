@@ -122,7 +122,7 @@ Result<std::optional<ClusterManifest>> read_cluster_manifest(io::FileSystem& fs,
                                             path, io::join(backup, "broker-1"))};
   }
   const ByteVector bytes = TRY(io::read_file(fs, path, ByteCount{MiB}));
-  const Error malformed{Errc::corrupt, fmt::format("{} is malformed", path)};
+  Error malformed{Errc::corrupt, fmt::format("{} is malformed", path)};
   boost::json::error_code error;
   const boost::json::value value = boost::json::parse(as_text(bytes), error);
   if (error || !value.is_object()) return malformed;

@@ -15,12 +15,12 @@ namespace {
 
 // Errors: io, corrupt, unsupported.
 Result<BytesView> read_checked_batch(ForwardReader& reader, FilePosition position) {
-  const Error incomplete{Errc::corrupt, "the batch is incomplete"};
+  const auto incomplete = [] { return Error{Errc::corrupt, "the batch is incomplete"}; };
   const std::optional<BytesView> prefix_bytes = TRY(reader.bytes_at(position, record::kMagicPrefix));
-  if (!prefix_bytes) return incomplete;
+  if (!prefix_bytes) return incomplete();
   const ByteCount size = TRY(record::read_prefix(*prefix_bytes)).total_size();
   const std::optional<BytesView> bytes = TRY(reader.bytes_at(position, static_cast<std::size_t>(size.value)));
-  if (!bytes) return incomplete;
+  if (!bytes) return incomplete();
   TRY(record::check_entry(*bytes));
   return *bytes;
 }

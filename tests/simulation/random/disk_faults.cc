@@ -214,6 +214,7 @@ void DiskFaults::note(const Target& target, const char* kind, const std::string&
   if (is_any_peer_damaged(target)) ++world_.coverage["faults in a second replica"];
   ++world_.disk_faults[target.node];
   damaged_.emplace(target.node, target.partition);
+  ever_damaged_.emplace(target.node, target.partition);
 }
 
 bool DiskFaults::damage(NodeId node) {
@@ -443,6 +444,7 @@ bool DiskFaults::restore(NodeId node) {
   storage::mark_as_restored(machine.disk(), "/data").value();
   machine.disk().sync_everything();
   for (const TopicPartition& partition : world_.partitions) damaged_.emplace(node, partition);
+  ever_damaged_.insert(damaged_.begin(), damaged_.end());
   return true;
 }
 
@@ -468,7 +470,7 @@ void DiskFaults::run_tool(NodeId node, const cli::Command& tool, const std::vect
 }
 
 void DiskFaults::read_all_logs() {
-  for (const auto& [node, partition] : damaged_) {
+  for (const auto& [node, partition] : ever_damaged_) {
     const std::shared_ptr<Partition> replica = world_.replica(node, partition);
     if (replica == nullptr) continue;
     const storage::PartitionLog& log = *replica->log();
@@ -482,6 +484,8 @@ void DiskFaults::read_all_logs() {
       log.read({.from = from, .max_bytes = {MiB}, .at_least_one_batch = true, .limit = storage::ReadLimit::log_end})
           .has_value();
     }
+    // A read can stumble over corrupt bytes before the log start.
+    if (!log.integrity().health().is_intact()) damaged_.emplace(node, partition);
   }
 }
 

@@ -88,6 +88,7 @@ class DiskFaults {
 
   World& world_;
   std::set<std::pair<NodeId, TopicPartition>> damaged_;
+  std::set<std::pair<NodeId, TopicPartition>> ever_damaged_;
   std::set<std::pair<NodeId, TopicPartition>> has_wrong_offset_;  // Only the intact neighbours of the batch show it.
   std::map<NodeId, std::unique_ptr<io::MemFileSystem>> backups_;
   std::map<NodeId, DurationMs> full_until_;
