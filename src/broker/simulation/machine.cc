@@ -37,7 +37,8 @@ struct Machine::Running {
   std::optional<Listener> listener;
 };
 
-Machine::Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, const Config& config)
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is part of a release.
+Machine::Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, Config config)
     : Machine(scheduler, network, journal, config, config.is_cluster_member ? Program::broker : Program::controller) {}
 
 Machine::Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, Config config, Program program)

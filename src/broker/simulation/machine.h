@@ -39,7 +39,7 @@ enum class Thread : std::uint8_t { event_loop, timers, io, background };
 class Machine {
  public:
   // The machine runs a broker if `config` is that of a cluster member, and otherwise the controller.
-  Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, const Config& config);
+  Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, Config config);
   enum class Program : std::uint8_t { broker, controller };  // A broker that is no cluster member is a single node.
   Machine(Scheduler& scheduler, SimulatedNetwork& network, Journal& journal, Config config, Program program);
   ~Machine();
