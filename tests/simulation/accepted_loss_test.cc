@@ -11,10 +11,10 @@ namespace {
 
 class AcceptedLossTest : public DiskFaultTest {
  protected:
-  void run_tool(int node) {
+  void run_tool(int node, int expected_code = 1) {
     const offline::CommandRun run =
         offline::run_command(offline::repair_command, {"--accept-loss", "/data"}, disk(node), &cluster_.scheduler());
-    EXPECT_EQ(run.code, 1) << run.out << run.err;
+    EXPECT_EQ(run.code, expected_code) << run.out << run.err;
   }
 };
 
@@ -35,6 +35,15 @@ TEST_F(AcceptedLossTest, OfWholeSegmentsCostsNoRecordEither) {
     remove_segment(node, node * 5 - 5);
     run_tool(node);
   }
+  start_all();
+  expect_healed();
+}
+
+TEST_F(AcceptedLossTest, DoesNotMakeACorruptLeaderEpochLookRight) {
+  stop_all();
+  flip(2, 3);
+  flip(2, 16, 13);
+  run_tool(2, 0);
   start_all();
   expect_healed();
 }

@@ -39,7 +39,6 @@ class FaultSearch {
   storage::ReplicaHealth run(std::optional<Offset> first_epoch_start) {
     for (const storage::CheckFinding& finding : check_.findings) {
       if (concerns_records(finding)) add_finding(finding);
-      if (finding.file == storage::kLeaderEpochCheckpoint) add_unknown_epoch(finding);
     }
     add_shortened_segments();
     add_missing_head(first_epoch_start);
@@ -71,14 +70,6 @@ class FaultSearch {
       if (base >= check_.log_end) add_short(std::move(cause));
     } else if (following->base > needed_from_) {
       add_suspect(std::max(base, needed_from_), std::move(cause));
-    }
-  }
-
-  // No checksum covers a batch's leader epoch, so the batch may be wrong and the file right.
-  void add_unknown_epoch(const storage::CheckFinding& finding) {
-    if (finding.finding != storage::RecoveryFinding::wrong_entries || !finding.why.contains("no such entry")) return;
-    for (const storage::CheckedSegment& segment : check_.checked) {
-      add_suspect(segment.base, storage::describe(finding, storage::Describe::finding));
     }
   }
 
@@ -137,7 +128,25 @@ storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& d
   if (epochs && !epochs->empty()) first_epoch_start = epochs->front().start_offset;
   storage::ReplicaHealth faults = FaultSearch(partition, check, checkpoints, known.sparse_below).run(first_epoch_start);
   faults.add(storage::find_lost_clean_segments(fs, directory, known.clean_segments, checkpoints.cleaned_to(partition)));
+  faults.add(find_doubtful_epochs(fs, directory, check, known, leader_epoch));
+  return faults;
+}
+
+storage::ReplicaHealth find_doubtful_epochs(io::FileSystem& fs, const io::Path& directory,
+                                            const storage::PartitionCheck& check, const storage::ReplicaHealth& known,
+                                            std::optional<LeaderEpoch> leader_epoch) {
+  storage::ReplicaHealth faults;
+  for (const storage::CheckFinding& finding : check.findings) {
+    if (finding.file != storage::kLeaderEpochCheckpoint || finding.finding != storage::RecoveryFinding::wrong_entries ||
+        !finding.why.contains("no such entry")) {
+      continue;
+    }
+    for (const storage::CheckedSegment& segment : check.checked) {
+      faults.add({.suspect_offsets = {segment.base}, .cause = storage::describe(finding, storage::Describe::finding)});
+    }
+  }
   // After a crash, a recovery would put this epoch into the file, and the broker would then believe it.
+  const auto epochs = storage::read_epoch_checkpoint(fs, io::join(directory, storage::kLeaderEpochCheckpoint));
   if (leader_epoch && epochs && !epochs->empty()) leader_epoch = std::max(*leader_epoch, epochs->back().epoch);
   for (const storage::EpochEntry& entry : check.epochs) {
     if (!leader_epoch || entry.epoch <= *leader_epoch || entry.start_offset < known.unordered_below) continue;
@@ -151,6 +160,12 @@ storage::ReplicaHealth with_accepted_loss(storage::ReplicaHealth health, const s
   storage::OffsetRanges lost;
   for (const storage::LostOffsets& range : salvage.lost) {
     if (const Offset end = range.end.value_or(salvage.log_end); end > range.first) lost[range.first] = end;
+  }
+  for (const storage::SalvagedSegment& segment : salvage.segments) {
+    for (const storage::SalvagedRun& run : segment.runs) {
+      const Offset end = next(run.last_offset);
+      if (run.added && !storage::overlaps(lost, run.last_offset, end)) lost[run.first_offset] = end;
+    }
   }
   health.add({.is_short = true, .given_up = std::move(lost)});
   health.committed_end = Offset{0};

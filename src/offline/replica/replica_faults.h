@@ -26,6 +26,12 @@ storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& d
                                            const Checkpoints& checkpoints, const storage::ReplicaHealth& known,
                                            std::optional<LeaderEpoch> leader_epoch);
 
+// The part of those faults that concerns leader epochs. No checksum covers them, so the batch may be wrong and the
+// epoch file right. Only the other replicas can tell.
+storage::ReplicaHealth find_doubtful_epochs(io::FileSystem& fs, const io::Path& directory,
+                                            const storage::PartitionCheck& check, const storage::ReplicaHealth& known,
+                                            std::optional<LeaderEpoch> leader_epoch);
+
 // Returns the health of a replica whose log `repair --accept-loss` has changed according to `salvage`.
 storage::ReplicaHealth with_accepted_loss(storage::ReplicaHealth health, const storage::Salvage& salvage);
 
