@@ -31,6 +31,9 @@ HeldReplica find_held_replica(Broker& broker, const Exchange& exchange, const To
     held.error = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
   } else if (leader_epoch >= 0 && leader_epoch != state->leader_epoch) {
     held.error = leader_epoch < state->leader_epoch ? ErrorCode::FENCED_LEADER_EPOCH : ErrorCode::UNKNOWN_LEADER_EPOCH;
+  } else if (leader_epoch >= 0 && state->leader == broker.config().node_id && !state->directories.empty()) {
+    // The other replica would trust a leader's log to be complete. This one is about to lose the leadership.
+    held.error = ErrorCode::NOT_LEADER_OR_FOLLOWER;
   }
   return held;
 }

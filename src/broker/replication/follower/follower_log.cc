@@ -68,7 +68,7 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
         if (log.log_start_offset() == log.log_end_offset()) empty_at_ = context_.clock.now();
         Result<void> written =
             checked.accepted.batches.empty() ? Result<void>() : write(log, checked, leader_high_watermark);
-        if (!written && written.error().code != Errc::no_space) return written;
+        if (!written && written.error().code != Errc::no_space) return explain_failed_write(log, written.error());
         if (!written) log.integrity().notify(storage::LogIntegrity::Event::append_found_no_space);
         if (has_all_committed(leader_high_watermark, records)) log.integrity().set_complete_at(context_.clock.now());
         // Deleting records is how a full follower gets space again.
@@ -87,6 +87,14 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
                fmt::format("the leader sent corrupt records, which were not appended ({}). If this persists, run "
                            "`cordwood verify` on the leader's log directory",
                            *checked.corruption)};
+}
+
+// The log looks for its files only after an append, and none can succeed if it needs a new file.
+Error FollowerLog::explain_failed_write(storage::PartitionLog& log, Error error) const {
+  if (error.code != Errc::not_found || !log.integrity().is_watched() || context_.fs == nullptr) return error;
+  if (const Result<bool> exists = context_.fs->exists(log.directory()); !exists || *exists) return error;
+  log.integrity().report_corruption(log.log_start_offset(), "its directory was removed");
+  return Error{Errc::closed, "its directory was removed"};
 }
 
 // A new leader's high watermark may lag behind what its predecessor committed. A record of its epoch lies beyond that.
@@ -136,13 +144,8 @@ Result<void> FollowerLog::allow_compacted(storage::PartitionLog& log, const Chec
   if (gap_end <= integrity.health().sparse_below) return {};
   // One write covers all that the leader can have compacted so far.
   const Offset sparse_below = config.cleanup_compact ? std::max(gap_end, leader_high_watermark) : gap_end;
-  Result<void> allowed = integrity.save(*context_.fs, log.directory(), [&](storage::ReplicaHealth& health) {
-    health.add({.sparse_below = sparse_below});
-  });
-  if (allowed || allowed.error().code != Errc::not_found) return allowed;
-  // The log looks for its files only after an append, and none can succeed.
-  integrity.report_corruption(log.log_start_offset(), "its directory was removed");
-  return Error{Errc::closed, "its directory was removed"};
+  return integrity.save(*context_.fs, log.directory(),
+                        [&](storage::ReplicaHealth& health) { health.add({.sparse_below = sparse_below}); });
 }
 
 // A leader under a controller from a backup writes lower epochs than its log already has.

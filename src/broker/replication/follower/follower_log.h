@@ -59,6 +59,7 @@ class FollowerLog {
   // These run inside Partition::change_as_follower().
   Result<void> write(storage::PartitionLog& log, const CheckedRecords& checked, Offset leader_high_watermark);
   Result<void> allow_compacted(storage::PartitionLog& log, const CheckedRecords& checked, Offset leader_high_watermark);
+  Error explain_failed_write(storage::PartitionLog& log, Error error) const;
   Result<void> allow_unordered(storage::PartitionLog& log, const CheckedRecords& checked);
   Result<void> follow_log_start(storage::PartitionLog& log, Offset start);
   std::string keep_committed(const storage::PartitionLog& log, Offset offset) const;
