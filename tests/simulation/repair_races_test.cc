@@ -118,6 +118,22 @@ TEST_F(CombinedFaultsTest, DeletedRecordsDoNotReturnWhenTheLastLeaderLosesItsChe
   for (const int node : {1, 2, 3}) EXPECT_EQ(cluster_.log(node, orders_).log_start_offset(), Offset{7}) << node;
 }
 
+TEST_F(CombinedFaultsTest, ALeaderThatHasCutItsEndIsNoSourceOfRepairsUntilItHasSteppedDown) {
+  cluster_.partition(1, kControllerId);
+  flip(1, 17);
+  cluster_.fetch(1, orders_, Offset{17});
+  cluster_.run_for({500});
+  ASSERT_EQ(cluster_.leader(orders_), 1);
+  protocol::FetchRequest request = fetch_request(orders_, Offset{0});
+  request.replica_state.replica_id = kRepairingFetcher;
+  request.topics.at(0).topic_id = cluster_.image()->topic(orders_.topic)->id;
+  request.topics.at(0).partitions.at(0).current_leader_epoch = cluster_.state(orders_).leader_epoch;
+  EXPECT_EQ(cluster_.call<protocol::FetchResponse>(1, request)->responses.at(0).partitions.at(0).error_code,
+            protocol::ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  cluster_.heal();
+  expect_healed();
+}
+
 // Figure 8 of the Raft paper: the log with the highest last epoch lacks a committed record.
 TEST_F(CombinedFaultsTest, ARecordThatALaterLeaderCommittedWinsOverAHigherEpoch) {
   cluster_.partition(1, 2);
