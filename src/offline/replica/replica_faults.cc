@@ -157,7 +157,7 @@ storage::ReplicaHealth find_doubtful_epochs(io::FileSystem& fs, const io::Path& 
 }
 
 storage::ReplicaHealth with_accepted_loss(storage::ReplicaHealth health, const storage::Salvage& salvage) {
-  storage::OffsetRanges lost;
+  storage::GivenUpRanges lost;
   for (const storage::LostOffsets& range : salvage.lost) {
     if (const Offset end = range.end.value_or(salvage.log_end); end > range.first) lost[range.first] = end;
   }

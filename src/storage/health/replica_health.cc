@@ -120,7 +120,7 @@ void ReplicaHealth::clear_faults() {
   clear_short();
 }
 
-bool overlaps(const OffsetRanges& ranges, Offset from, Offset to) {
+bool overlaps(const GivenUpRanges& ranges, Offset from, Offset to) {
   return std::ranges::any_of(ranges, [&](const auto& range) { return range.first < to && from < range.second; });
 }
 

@@ -31,7 +31,7 @@ struct CleanSegments {
 };
 
 // Maps the first offset of each range to its end, which is exclusive.
-using OffsetRanges = std::map<Offset, Offset>;
+using GivenUpRanges = std::map<Offset, Offset>;
 
 struct ReplicaHealth {
   // The segments that hold these offsets may be corrupt, short or missing. The log stays closed until they are checked.
@@ -57,7 +57,7 @@ struct ReplicaHealth {
   CleanSegments clean_segments;
   // The offsets that `repair --accept-loss` has given up. The other replicas are asked for them first. The markers and
   // empty batches that the tool has put there are neither served nor used unless no replica has those offsets.
-  OffsetRanges given_up;
+  GivenUpRanges given_up;
 
   bool has_holes() const { return !suspect_offsets.empty() || !given_up.empty(); }
   bool needs_repair() const { return has_holes() || is_stale; }
@@ -71,7 +71,7 @@ struct ReplicaHealth {
 };
 
 // Whether any of `ranges` has an offset from `from` to `to`, exclusive.
-bool overlaps(const OffsetRanges& ranges, Offset from, Offset to);
+bool overlaps(const GivenUpRanges& ranges, Offset from, Offset to);
 
 // A missing file stands for an intact replica, and a malformed one for a short replica. Errors: io.
 Result<ReplicaHealth> read_replica_health(io::FileSystem& fs, const io::Path& partition_directory);

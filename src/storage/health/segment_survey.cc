@@ -41,7 +41,7 @@ class ZeroingSource final : public ByteSource {
 class SurveyBuilder {
  public:
   SurveyBuilder(ByteCount size, Offset base, std::optional<Offset> next_base, SequenceRules rules,
-                const OffsetRanges& given_up)
+                const GivenUpRanges& given_up)
       : next_base_(next_base),
         rules_(rules),
         given_up_(given_up),
@@ -170,7 +170,7 @@ class SurveyBuilder {
 
   const std::optional<Offset> next_base_;
   const SequenceRules rules_;
-  const OffsetRanges& given_up_;
+  const GivenUpRanges& given_up_;
   SegmentSurvey survey_;
   Hole hole_;                        // what has followed the last trusted batch
   OffsetDelta doubtful_offsets_{0};  // how many its doubtful batches span
@@ -203,7 +203,7 @@ Result<SegmentSurvey> survey_readable_runs(const ByteSource& file, const std::ve
 
 Result<SegmentSurvey> survey_segment(const ByteSource& file, ByteCount size, Offset base,
                                      std::optional<Offset> next_base, SequenceRules rules,
-                                     const OffsetRanges& given_up) {
+                                     const GivenUpRanges& given_up) {
   const std::vector<ReadableRun> runs = TRY(find_readable(file, FilePosition{0}, FilePosition{size.value}, base));
   SurveyBuilder strict(size, base, next_base, rules, given_up);
   SegmentSurvey survey = TRY(survey_readable_runs(file, runs, strict));

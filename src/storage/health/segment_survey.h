@@ -55,7 +55,7 @@ struct SegmentSurvey {
 // Errors: io if the process is out of descriptors or memory.
 Result<SegmentSurvey> survey_segment(const ByteSource& file, ByteCount size, Offset base,
                                      std::optional<Offset> next_base, SequenceRules rules,
-                                     const OffsetRanges& given_up);
+                                     const GivenUpRanges& given_up);
 
 // A view of `file` in which the blocks that fail with an I/O error read as zeros.
 std::shared_ptr<const ByteSource> with_unreadable_blocks_zeroed(std::shared_ptr<const ByteSource> file, ByteCount size);

@@ -51,8 +51,8 @@ std::set<Offset> suspects_in(const ReplicaHealth& health, const std::set<Offset>
 }
 
 // Holes are filled in the order of their offsets.
-OffsetRanges ranges_from(const OffsetRanges& ranges, Offset start) {
-  OffsetRanges rest;
+GivenUpRanges ranges_from(const GivenUpRanges& ranges, Offset start) {
+  GivenUpRanges rest;
   for (const auto& [from, to] : ranges) {
     if (to > start) rest[std::max(from, start)] = std::max(rest[std::max(from, start)], to);
   }
@@ -411,7 +411,7 @@ Result<void> HeldLog::stage_substitutes(const Hole& hole, Offset from, Offset to
   {
     const MutexLock lock(files_mu_);
     TRY(prepare());
-    const OffsetRanges given_up = health().given_up;
+    const GivenUpRanges given_up = health().given_up;
     if (hole.size() == ByteCount{0} || !overlaps(given_up, from, to)) return {};
     const OpenSegment segment = TRY(open_segment(hole.segment));
     for (const ReadableRun& run : TRY(find_readable(*segment.file, hole.start, hole.end, hole.segment))) {
