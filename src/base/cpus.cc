@@ -7,6 +7,8 @@
 #include <fstream>
 #include <thread>
 
+#include "base/resources/cgroups.h"
+
 namespace cordwood {
 namespace {
 
@@ -34,20 +36,7 @@ int apply_cgroup_quota(const std::string& cgroup, int limit) {
 
 int cgroup_cpu_limit(const std::string& root, int unlimited) {
   int limit = unlimited;
-  std::ifstream memberships(root + "/proc/self/cgroup");
-  // Each line is "ID:CONTROLLERS:PATH". The list of controllers is empty in cgroup v2.
-  for (std::string line; std::getline(memberships, line);) {
-    const std::size_t first = line.find(':');
-    const std::size_t second = line.find(':', first + 1);
-    if (second == std::string::npos) continue;
-    const std::string controllers = "," + line.substr(first + 1, second - first - 1) + ",";
-    if (controllers != ",," && !controllers.contains(",cpu,")) continue;
-    const std::string mount = root + (controllers == ",," ? "/sys/fs/cgroup" : "/sys/fs/cgroup/cpu");
-    // An ancestor's quota applies too. A container often sees its own cgroup at the top of the mount.
-    std::string path = line.substr(second + 1);
-    for (; path.contains('/'); path.erase(path.rfind('/'))) limit = apply_cgroup_quota(mount + path, limit);
-    limit = apply_cgroup_quota(mount, limit);
-  }
+  for (const std::string& cgroup : cgroup_directories(root, "cpu")) limit = apply_cgroup_quota(cgroup, limit);
   return limit;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/io_pool.h"
 #include "base/metrics/registry.h"
+#include "base/resources/memory_budget.h"
 #include "broker/cluster/cluster_member.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/cluster_settings.h"
@@ -86,6 +87,7 @@ Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environmen
                                               StartOptions options) {
   if (config.log_dirs.empty()) return Error{Errc::invalid, "log.dirs is empty; set it to at least one directory"};
   TRY(check_security_protocols(config));
+  if (!environment.memory) environment.memory = MemoryBudget::for_process(config.max_memory_bytes);
   std::shared_ptr<const metadata::Image> stored_image = TRY(preflight::examine_for_start(environment, config)).image;
   std::unique_ptr<Broker> broker(new Broker(environment, std::move(config)));
   broker->metrics_registry_ = std::make_unique<metrics::Registry>();

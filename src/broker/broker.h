@@ -141,6 +141,7 @@ class Broker {
   Random& random() const { return *environment_.random; }
   Logger& logger() const { return *environment_.logger; }
   const storage::LogEnvironment& environment() const { return environment_; }
+  const MemoryBudget& memory() const { return *environment_.memory; }
   storage::LogManager& logs() { return *logs_; }
   bool is_cluster_member() const { return config_.is_cluster_member; }
   metadata::MetadataSource& metadata_source() const { return *metadata_source_; }

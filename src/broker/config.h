@@ -190,6 +190,8 @@ struct Config {
   std::string java_options;
   DurationMs authentication_timeout_ms{30'000};  // cordwood.authentication.timeout.ms
   ByteCount scrub_bytes_per_second{4 * MiB};     // cordwood.scrub.bytes.per.second
+  ByteCount max_memory_bytes{0};                 // cordwood.max.memory.bytes; 0 derives it from the process's limits
+  ByteCount queued_max_request_bytes{-1};
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning

@@ -79,6 +79,8 @@ constexpr Binding kBindings[] = {
     {"log.retention.check.interval.ms", assign<&Config::log_retention_check_interval_ms>},
     {"log.initial.task.delay.ms", assign<&Config::log_initial_task_delay_ms>},
     {"cordwood.scrub.bytes.per.second", assign<&Config::scrub_bytes_per_second>},
+    {"cordwood.max.memory.bytes", assign<&Config::max_memory_bytes>},
+    {"queued.max.request.bytes", assign<&Config::queued_max_request_bytes>},
     {"cordwood.min.free.bytes", assign<&Config::min_free_bytes>},
     {"cordwood.inspector.listener", assign<&Config::inspector_listener>},
     {"cordwood.inspector.token", assign<&Config::inspector_token>},

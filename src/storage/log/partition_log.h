@@ -33,6 +33,10 @@
 #include "storage/producer/producer_state.h"
 #include "storage/recovery/recovery_verdict.h"
 
+namespace cordwood {
+class MemoryBudget;
+}
+
 namespace cordwood::storage {
 
 class Headroom;
@@ -61,6 +65,7 @@ struct LogEnvironment {
   Random* random = nullptr;
   Logger* logger = nullptr;
   std::shared_ptr<OpenFiles> open_files = nullptr;  // LogManager's; without, what was opened stays open
+  std::shared_ptr<MemoryBudget> memory = nullptr;   // a broker creates one if it is null; without, nothing is reserved
 };
 
 // Whether the directory was stopped cleanly: then nothing is checked.
