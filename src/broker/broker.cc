@@ -5,10 +5,10 @@
 
 #include "base/io_pool.h"
 #include "base/metrics/registry.h"
-#include "base/resources/memory_budget.h"
 #include "broker/cluster/cluster_member.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/cluster_settings.h"
+#include "broker/lifecycle/memory_settings.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/replication/fetch_session.h"
 #include "broker/groups/coordinator.h"
@@ -87,7 +87,7 @@ Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environmen
                                               StartOptions options) {
   if (config.log_dirs.empty()) return Error{Errc::invalid, "log.dirs is empty; set it to at least one directory"};
   TRY(check_security_protocols(config));
-  if (!environment.memory) environment.memory = MemoryBudget::for_process(config.max_memory_bytes);
+  if (!environment.memory) environment.memory = TRY(memory_budget_for(config));
   std::shared_ptr<const metadata::Image> stored_image = TRY(preflight::examine_for_start(environment, config)).image;
   std::unique_ptr<Broker> broker(new Broker(environment, std::move(config)));
   broker->metrics_registry_ = std::make_unique<metrics::Registry>();
@@ -148,8 +148,9 @@ Result<void> Broker::open_role(const StartOptions& options) {
 void Broker::create_services() {
   fetch_sessions_ = std::make_unique<FetchSessionCache>(
       static_cast<std::size_t>(std::max(0, config_.max_incremental_fetch_session_cache_slots)), random(), clock());
+  fetch_sessions_->limit_memory({memory().sessions().value / 8 * 3});
   delayed_operations_ = std::make_unique<DelayedOperations>();
-  scratch_ = std::make_unique<HandlerScratch>(*io_pool_);
+  scratch_ = std::make_unique<HandlerScratch>(*io_pool_, memory());
   if (shared_executor_ != nullptr) scratch_->worker.use_executor(*background_);
   group_commit_ = shared_executor_ != nullptr ? std::make_unique<storage::GroupCommit>(*background_)
                                               : std::make_unique<storage::GroupCommit>();

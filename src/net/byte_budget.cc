@@ -19,6 +19,13 @@ ByteBudget::Taken ByteBudget::try_take(ByteCount bytes, const void* taker) {
   return fits ? Taken::yes : Taken::overdrawn;
 }
 
+bool ByteBudget::take_if_available(ByteCount bytes) {
+  const MutexLock lock(mu_);
+  if (used() >= limit_) return false;
+  take(bytes);
+  return true;
+}
+
 void ByteBudget::give_back(ByteCount bytes) {
   used_.local().fetch_sub(bytes.value);
   if (somebody_waits_.load()) wake_those_with_a_chance();
@@ -33,10 +40,16 @@ void ByteBudget::end_overdraft(const void* taker) {
   wake_those_with_a_chance();
 }
 
-void ByteBudget::wait(ByteCount bytes, std::function<void()> wake) {
+void ByteBudget::wait(ByteCount bytes, std::function<void()> wake) { add_waiter({bytes, std::move(wake)}); }
+
+void ByteBudget::wait_until_available(ByteCount bytes, std::function<void()> wake) {
+  add_waiter({.bytes = bytes, .wake = std::move(wake), .may_overdraw = false});
+}
+
+void ByteBudget::add_waiter(Waiter waiter) {
   {
     MutexLock lock(mu_);
-    waiters_.push_back({bytes, std::move(wake)});
+    waiters_.push_back(std::move(waiter));
     somebody_waits_.store(true);
   }
   // What was given back between the failed try_take() and here has woken nobody.
@@ -57,8 +70,8 @@ void ByteBudget::wake_those_with_a_chance() {
     std::int64_t used = this->used().value;
     bool overdraft_free = overdraft_ == nullptr;
     std::erase_if(waiters_, [&](Waiter& waiter) {
-      bool fits = used + waiter.bytes.value <= limit_.value;
-      if (!fits && !overdraft_free) return false;
+      bool fits = waiter.may_overdraw ? used + waiter.bytes.value <= limit_.value : used < limit_.value;
+      if (!fits && !(waiter.may_overdraw && overdraft_free)) return false;
       if (fits) {
         used += waiter.bytes.value;
       } else {

@@ -2,7 +2,8 @@
 //
 // Small requests are always let in (they are bounded by the number of connections); large ones wait for their next piece
 // of memory. One waiting request at a time may go over the limit, the overdraft, until it is complete: without that,
-// many half-received requests could fill the budget and wait for each other for ever.
+// many half-received requests could fill the budget and wait for each other for ever. A request that takes all of its
+// memory at once needs no overdraft, and uses take_if_available().
 // Safe for all threads.
 #pragma once
 
@@ -26,15 +27,21 @@ class ByteBudget {
   // Takes the bytes when they fit, or when `taker` has or can get the overdraft, which then stays with the taker until
   // end_overdraft().
   Taken try_take(ByteCount bytes, const void* taker);
+  // Takes the bytes unless the budget is used up. As in Kafka, the last request may therefore exceed the limit.
+  bool take_if_available(ByteCount bytes);
   void give_back(ByteCount bytes);
   void end_overdraft(const void* taker);
 
   // Calls `wake` once, from whichever thread, as soon as a try_take(bytes) has a chance; perhaps at once.
   void wait(ByteCount bytes, std::function<void()> wake);
+  // The same for take_if_available(). Waiters are woken in the order in which they came.
+  void wait_until_available(ByteCount bytes, std::function<void()> wake);
+  bool has_waiters() const { return somebody_waits_.load(); }
 
   // Nobody is woken for what was waited for so far.
   void forget_waiters();
 
+  ByteCount limit() const { return limit_; }
   ByteCount used() const;
   // Another thread may take that space at any time. Both read every thread's counter.
   ByteCount available() const { return limit_ - used(); }
@@ -44,7 +51,9 @@ class ByteBudget {
   struct Waiter {
     ByteCount bytes;
     std::function<void()> wake;
+    bool may_overdraw = true;
   };
+  void add_waiter(Waiter waiter);
   void wake_those_with_a_chance();
 
   const ByteCount limit_;

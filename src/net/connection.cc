@@ -1,9 +1,11 @@
 #include "net/connection.h"
 
 #include <fmt/format.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -12,12 +14,17 @@
 
 #include "base/threads/spares.h"
 #include "net/connection_set.h"
+#include "net/memory/loop_memory.h"
 
 namespace cordwood::net {
 namespace {
 
-// How long the one request that may exceed the memory budget can stand still while all other large ones wait for it.
-constexpr DurationMs kOverdraftPatience{10'000};
+// How often a large request tries to get its memory.
+constexpr DurationMs kMemoryRetryInterval{25};
+
+// A client that has closed its side has almost always gone. This is how long its last request may still wait.
+constexpr DurationMs kMaxWaitAfterShutdown{10'000};
+constexpr std::int64_t kMaxTlsAlertBytes = 31;
 
 // "connections.max.idle.ms" beyond this is as good as never, and would overflow in nanoseconds.
 constexpr DurationMs kLongestIdle{INT64_MAX / 2'000'000};
@@ -38,6 +45,12 @@ void set_receive_watermark(const Transport& transport, int bytes) {
   // No read triggers an ACK meanwhile. If ACKs were delayed, a client with a full send buffer would stall.
   const int on = 1;
   if (bytes > 1) ::setsockopt(transport.fd(), IPPROTO_TCP, TCP_QUICKACK, &on, sizeof(on));
+}
+
+// `queue` is SIOCINQ for bytes that were not read, or SIOCOUTQ for those that the client has not received.
+std::int64_t queued_bytes(const Transport& transport, unsigned long queue) {
+  int bytes = 0;
+  return ::ioctl(transport.fd(), queue, &bytes) == 0 ? bytes : 0;
 }
 
 // How long ago the newest bytes arrived, if the socket has any that were not read.
@@ -111,13 +124,17 @@ Connection::Connection(ConnectionSet& set, std::uint64_t id, std::unique_ptr<Tra
       channel_(std::make_shared<ConnectionChannel>(set.loop(), *this)),
       reader_(set.pool(), set.budget(), set.settings().request_max_bytes),
       writer_(set.shared_reads()),
-      affinity_(set.loop()) {}
+      affinity_(set.loop()),
+      account_(std::make_unique<MemoryAccount>(set.memory())) {
+  reader_.set_limits(set.budget(), set.largest_request(), FrameReader::Advance::whole);
+  reader_.set_large_pools(set.memory().limits().large_requests);
+}
 
 Connection::~Connection() {
   channel_->detach();
   set_.loop().unwatch(watch_);
   set_.loop().cancel(idle_timer_);
-  set_.loop().cancel(overdraft_timer_);
+  set_.loop().cancel(retry_timer_);
   set_.loop().cancel(unmute_timer_);
   if (login_) login_->on_lifted();
 }
@@ -130,7 +147,7 @@ void Connection::require_login(SaslLimits limits) {
 void Connection::authenticated(std::shared_ptr<const protocol::Peer> peer) {
   peer_ = std::move(peer);
   if (!login_) return;
-  reader_.set_limits(set_.budget(), set_.settings().request_max_bytes, FrameReader::Advance::normal);
+  reader_.set_limits(set_.budget(), set_.largest_request(), FrameReader::Advance::whole);
   std::exchange(login_, nullptr)->on_lifted();
 }
 
@@ -149,17 +166,17 @@ bool Connection::open() {
   watch_ = *watch;
   readable_ = transport_->has_buffered_input();
   last_activity_ = set_.clock().monotonic();
-  DurationMs idle = set_.settings().max_idle_ms;
-  if (idle.value >= 0 && idle < kLongestIdle) {
-    idle_timer_ = set_.loop().schedule(last_activity_ + to_ns(idle), [this] { check_idle(); });
-  }
+  if (const std::optional<DurationMs> idle = idle_limit()) schedule_idle_check(last_activity_ + to_ns(*idle));
   return true;
 }
 
 void Connection::on_events(std::uint32_t epoll_events) {
   if (epoll_events & (EPOLLIN | EPOLLRDHUP | EPOLLERR | EPOLLHUP)) readable_ = true;
   if (epoll_events & (EPOLLOUT | EPOLLERR | EPOLLHUP)) writable_ = true;
-  if (epoll_events & (EPOLLRDHUP | EPOLLHUP)) peer_shut_down_ = true;
+  if ((epoll_events & (EPOLLRDHUP | EPOLLHUP)) && !std::exchange(peer_shut_down_, true)) {
+    last_activity_ = set_.clock().monotonic();
+    schedule_idle_check(last_activity_ + to_ns(std::min(idle_limit().value_or(kLongestIdle), kMaxWaitAfterShutdown)));
+  }
   if (epoll_events & (EPOLLERR | EPOLLHUP)) reset_ = true;
   drive();
 }
@@ -179,7 +196,52 @@ void Connection::drive() {
   if (!over_) keep_leftover();
   set_.end_driving();
   if (over_) return set_.remove(id_);  // destroys this
+  account_for_memory();
   if (affinity_.target() != nullptr && is_at_rest()) set_.move_to_target(*this);  // may destroy this
+}
+
+void Connection::account_for_memory() {
+  const bool has_input = reader_.inside_frame() || !leftover_.empty() || held_;
+  if (!has_input && !writer_.busy() && !holds_memory_) return;
+  const std::size_t input = reader_.guaranteed_bytes() + leftover_.capacity() + (held_ ? held_->bytes().size() : 0);
+  const ByteCount response_before = account_->response();
+  account_->set({static_cast<std::int64_t>(input)}, writer_.memory_held());
+  holds_memory_ = reader_.inside_frame() || account_->input().value > 0 || account_->response().value > 0 ||
+                  account_->has_large_response();
+  if (holds_memory_) {
+    set_.watch_progress();
+  } else {
+    account_->stop_observing();
+  }
+  if (account_->response() != response_before) set_.response_memory_changed(*this);
+}
+
+ByteCount Connection::response_memory() const { return account_->response(); }
+
+std::optional<std::string> Connection::check_progress() {
+  const bool is_sending = writer_.busy() && !writable_;
+  const bool is_receiving = !writer_.busy() && reader_.inside_frame() && !readable_ && !needs_memory_;
+  if (!is_sending && !is_receiving) {
+    account_->stop_observing();
+    return std::nullopt;
+  }
+  // The socket's buffers hide megabytes of progress from the event loop.
+  const std::int64_t transferred = bytes_read_ + queued_bytes(*transport_, SIOCINQ) +
+                                   static_cast<std::int64_t>(writer_.bytes_sent()) - queued_bytes(*transport_, SIOCOUTQ);
+  const ByteCount size = is_sending ? writer_.response_size() : ByteCount{reader_.announced_size()};
+  const MemoryAccount::Verdict verdict = account_->observe(set_.clock().monotonic(), transferred, size);
+  if (!verdict.is_stalled) return std::nullopt;
+
+  const bool has_request = reader_.inside_frame() && !needs_memory_ &&
+                           reader_.announced_size() > MemoryAccount::kFreeBytes.value;
+  const bool has_large_request = has_request && reader_.uses_large_pools() && reader_.guaranteed_bytes() == 0;
+  const bool is_in_the_way = (has_request && !reader_.uses_large_pools() && reader_.budget().has_waiters()) ||
+                             (account_->input().value > 0 && set_.memory().is_input_full()) ||
+                             (account_->response().value > 0 && set_.memory().are_responses_full()) ||
+                             ((has_large_request || account_->has_large_response()) && verdict.is_large_memory_wanted);
+  if (!is_in_the_way) return std::nullopt;
+  return fmt::format("its {} of {} bytes stalled while other connections were waiting for memory",
+                     is_sending ? "response" : "request", size);
 }
 
 bool Connection::is_at_rest() const {
@@ -235,7 +297,8 @@ Connection::Step Connection::read_some() {
 
   MutableBytesView room = reader_.room();
   bool into_frame = !room.empty();
-  if (!into_frame) room = login_ ? set_.scratch().first(kLoginReadBytes) : set_.scratch();
+  const bool reads_little = login_ || set_.memory().is_input_full();
+  if (!into_frame) room = reads_little ? set_.scratch().first(kLoginReadBytes) : set_.scratch();
   Moved moved = transport_->read(room);
   switch (moved.status) {
     case Moved::Status::would_block: readable_ = false; return wait_for_input();
@@ -244,6 +307,7 @@ Connection::Step Connection::read_some() {
     case Moved::Status::some: break;
   }
   last_activity_ = set_.clock().monotonic();
+  bytes_read_ += static_cast<std::int64_t>(moved.count);
   // Tiny TLS records cost far more than their bytes, and may keep coming without the socket ever being drained.
   turn_left_ -= std::max(static_cast<std::int64_t>(moved.count), moved.may_have_more ? ConnectionSet::kRequestCost : 0);
   // A short read has emptied the socket, and what comes later is a new edge; only the end of the stream may be behind it.
@@ -260,8 +324,8 @@ Connection::Step Connection::wait_for_input() {
   constexpr std::int64_t kMaxWatermark = 1 * MiB;
   const std::int64_t missing = reader_.missing_bytes();
   if (missing < kMinWatermark || has_low_watermark_) return Step::wait;
-  // TLS may hold some of the missing bytes already, and check_overdraft() must see every sign of progress.
-  if (transport_->is_tls() || reader_.overdrawn() || login_) return Step::wait;
+  // TLS may hold some of the missing bytes already.
+  if (transport_->is_tls() || login_) return Step::wait;
   has_low_watermark_ = true;
   set_receive_watermark(*transport_, static_cast<int>(std::min(missing, kMaxWatermark)));
   return Step::wait;
@@ -269,6 +333,7 @@ Connection::Step Connection::wait_for_input() {
 
 Connection::Step Connection::take_input() {
   if (std::unique_ptr<protocol::Frame> frame = borrow_frame()) return hand_over_or_hold(std::move(frame));
+  reader_.set_guaranteed_size(set_.memory().is_input_full() ? kLoginReadBytes : FrameReader::kFirstPiece);
   return next_frame(reader_.take(input_));
 }
 
@@ -290,14 +355,11 @@ std::unique_ptr<protocol::Frame> Connection::borrow_frame() {
 
 Connection::Step Connection::next_frame(FrameReader::State state) {
   needs_memory_ = state == FrameReader::State::need_memory;
-  if (reader_.overdrawn() && overdraft_timer_ == 0) {
-    overdraft_timer_ = set_.loop().schedule(set_.clock().monotonic() + to_ns(kOverdraftPatience),
-                                            [this] { check_overdraft(); });
-  }
   switch (state) {
     case FrameReader::State::need_bytes: return Step::again;
     case FrameReader::State::need_memory:
-      if (!std::exchange(memory_wake_set_, true)) set_.wake_when_memory_is_there(id_, reader_.memory_wanted(), reader_.budget());
+      if (reset_) return end();
+      wait_for_memory();
       return Step::wait;
     case FrameReader::State::bad_size:
       // Earlier requests still get their responses.
@@ -307,6 +369,19 @@ Connection::Step Connection::next_frame(FrameReader::State state) {
     case FrameReader::State::frame_ready: return hand_over_or_hold(reader_.frame());
   }
   return Step::again;
+}
+
+void Connection::wait_for_memory() {
+  if (reader_.uses_large_pools()) {
+    if (retry_timer_ != 0) return;
+    retry_timer_ = set_.loop().schedule(set_.clock().monotonic() + to_ns(kMemoryRetryInterval), [this] {
+      retry_timer_ = 0;
+      drive();
+    });
+  } else if (!std::exchange(memory_wake_set_, true)) {
+    if (login_) return set_.wake_when_memory_is_there(id_, reader_.memory_wanted(), reader_.budget());
+    set_.wake_when_memory_is_available(id_, reader_.memory_wanted());
+  }
 }
 
 void Connection::mute(DurationMs duration) {
@@ -322,6 +397,11 @@ void Connection::mute(DurationMs duration) {
 
 void Connection::memory_is_there() {
   memory_wake_set_ = false;
+  drive();
+}
+
+void Connection::response_memory_is_there() {
+  waits_for_response_memory_ = false;
   drive();
 }
 
@@ -347,6 +427,12 @@ bool Connection::is_pipelined(BytesView frame) const {
 
 Connection::Step Connection::hand_over_or_hold(std::unique_ptr<protocol::Frame> frame) {
   const BytesView bytes = frame->bytes();
+  if (set_.memory().are_responses_full() && !login_ && !set_.sink().has_small_response(bytes)) {
+    if (reset_) return end();
+    held_ = std::move(frame);
+    if (!std::exchange(waits_for_response_memory_, true)) set_.wake_when_response_memory_is_there(id_);
+    return Step::wait;
+  }
   if (awaited_.empty() || is_pipelined(bytes) || set_.sink().joins(*peer_, bytes)) {
     hand_over(std::move(frame));
   } else {
@@ -476,6 +562,10 @@ Connection::Step Connection::end_for_bad_size() {
   // The first bytes of a TLS handshake record, read as a size.
   constexpr std::int32_t kTlsHelloPrefix = 0x1603;
   const std::int32_t size = reader_.announced_size();
+  if (!login_ && size > 0 && size <= set_.settings().request_max_bytes.value) {
+    return end(fmt::format("the memory budget allows requests of {} bytes, but this one has {}; raise cordwood.max.memory.bytes",
+                           set_.largest_request(), size));
+  }
   const bool is_tls_hello = sequence_ == 0 && !transport_->is_tls() && size >> 16 == kTlsHelloPrefix;
   return end(fmt::format("invalid request size of {} bytes ({} is {}){}", size,
                          login_ ? "sasl.server.max.receive.size" : "socket.request.max.bytes",
@@ -498,33 +588,34 @@ void Connection::keep_leftover() {
   }
 }
 
+std::optional<DurationMs> Connection::idle_limit() const {
+  // Closing loses nothing but a response, unless further requests have arrived.
+  const bool is_abandoned = peer_shut_down_ && !awaited_.empty() && !held_ && !reader_.inside_frame() && leftover_.empty() &&
+                            queued_bytes(*transport_, SIOCINQ) <= (transport_->is_tls() ? kMaxTlsAlertBytes : 0);
+  const DurationMs idle = set_.settings().max_idle_ms;
+  if (idle.value < 0 || idle >= kLongestIdle) return is_abandoned ? std::optional(kMaxWaitAfterShutdown) : std::nullopt;
+  return is_abandoned ? std::min(idle, kMaxWaitAfterShutdown) : idle;
+}
+
+void Connection::schedule_idle_check(MonotonicNs deadline) {
+  set_.loop().cancel(idle_timer_);
+  idle_timer_ = set_.loop().schedule(deadline, [this] {
+    idle_timer_ = 0;
+    check_idle();
+  });
+}
+
 void Connection::check_idle() {
   MonotonicNs now = set_.clock().monotonic();
-  DurationNs idle = to_ns(set_.settings().max_idle_ms);
   if (has_low_watermark_) {
     // A slow client is not idle, although its bytes have caused no event.
     if (const auto age = age_of_unread_bytes(*transport_)) last_activity_ = std::max(last_activity_, now - to_ns(*age));
   }
-  MonotonicNs deadline = awaited_.empty() ? last_activity_ + idle : now + idle;
-  if (deadline > now) {
-    idle_timer_ = set_.loop().schedule(deadline, [this] { check_idle(); });
-    return;
-  }
-  idle_timer_ = 0;
+  const bool is_waiting_for_us = (!awaited_.empty() || needs_memory_ || waits_for_response_memory_) && !peer_shut_down_;
+  MonotonicNs deadline = (is_waiting_for_us ? now : last_activity_) + to_ns(idle_limit().value_or(kLongestIdle));
+  if (peer_shut_down_) deadline = std::min(deadline, now + to_ns(kMaxWaitAfterShutdown));
+  if (deadline > now) return schedule_idle_check(deadline);
   end();
-  drive();
-}
-
-void Connection::check_overdraft() {
-  overdraft_timer_ = 0;
-  if (!reader_.overdrawn()) return;
-  MonotonicNs now = set_.clock().monotonic();
-  if (now - last_activity_ < to_ns(kOverdraftPatience)) {
-    overdraft_timer_ = set_.loop().schedule(last_activity_ + to_ns(kOverdraftPatience), [this] { check_overdraft(); });
-    return;
-  }
-  end(fmt::format("its request of {} bytes stalled while other connections were waiting for memory",
-                  reader_.announced_size()));
   drive();
 }
 

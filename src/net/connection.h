@@ -39,6 +39,7 @@ namespace cordwood::net {
 
 class Connection;
 class ConnectionSet;
+class MemoryAccount;
 
 // The limits of a connection until ResponseChannel::authenticated() is called.
 struct SaslLimits {
@@ -109,6 +110,14 @@ class Connection final : public EventLoop::Handler {
   void mute(DurationMs duration);
 
   void memory_is_there();
+  void response_memory_is_there();
+  // Whether it keeps memory while it waits for its client, and the part of that which counts towards the loop's limit on
+  // responses.
+  bool holds_memory() const { return holds_memory_; }
+  ByteCount response_memory() const;
+  // Call it regularly while holds_memory(). Returns why the connection must be closed, if its client is stalled and others
+  // need that memory.
+  std::optional<std::string> check_progress();
   // The result of ConnectionSet::read_cold_range().
   void cold_bytes_are_there(Result<ByteVector> bytes);
 
@@ -170,8 +179,12 @@ class Connection final : public EventLoop::Handler {
   void keep_leftover();
   // Whether the transport and the peer are its whole state, so that a new Connection could take over from here.
   bool is_at_rest() const;
+  void wait_for_memory();
+  void account_for_memory();
+  // Without a value, the connection may be idle for ever.
+  std::optional<DurationMs> idle_limit() const;
+  void schedule_idle_check(MonotonicNs deadline);
   void check_idle();
-  void check_overdraft();
 
   ConnectionSet& set_;
   const std::uint64_t id_;
@@ -187,7 +200,7 @@ class Connection final : public EventLoop::Handler {
 
   EventLoop::WatchId watch_ = 0;
   TimerId idle_timer_ = 0;
-  TimerId overdraft_timer_ = 0;
+  TimerId retry_timer_ = 0;   // set while a large request waits for memory
   TimerId unmute_timer_ = 0;  // set while the connection is muted
   MonotonicNs muted_until_;
   MonotonicNs last_activity_;
@@ -196,6 +209,8 @@ class Connection final : public EventLoop::Handler {
   std::unique_ptr<protocol::Frame> held_;  // read ahead, but neither pipelined nor able to join the last request
   std::unique_ptr<SaslLimits> login_;      // null once the client has authenticated
   std::unique_ptr<LastRequest> last_request_;  // set by close_after()
+  std::unique_ptr<MemoryAccount> account_;
+  std::int64_t bytes_read_ = 0;
   std::int64_t turn_left_ = 0;    // bytes that this drive() may still move
   bool readable_ = false;
   bool writable_ = false;
@@ -207,6 +222,8 @@ class Connection final : public EventLoop::Handler {
   bool has_bad_size_ = false;     // the next frame is invalid, and ends the connection
   bool is_closing_ = false;       // a request has failed, so no later one may take effect
   bool memory_wake_set_ = false;
+  bool waits_for_response_memory_ = false;
+  bool holds_memory_ = false;
   bool is_reading_cold_range_ = false;
   bool driving_ = false;
   bool is_handing_over_ = false;  // the sink is handling request `sequence_`

@@ -31,7 +31,7 @@ class ConnectionLimits {
 
   ConnectionLimits(std::int64_t in_all, std::int64_t per_address) : settings_{in_all, per_address, {}, {}, {}} {}
 
-  // The new limits apply to new connections; open ones are not closed. Wakes listeners that wait for a free slot.
+  // This closes no open connection. Wakes listeners that wait for a free slot.
   void reconfigure(Settings settings);
 
   bool full() const;

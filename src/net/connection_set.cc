@@ -5,19 +5,26 @@
 
 #include "base/check.h"
 #include "net/address.h"
+#include "net/memory/loop_memory.h"
 
 namespace cordwood::net {
 namespace {
-constexpr ByteCount kPoolPerLoop{8 * MiB};
+constexpr DurationMs kProgressCheckInterval{500};
 }
 
 ConnectionSet::ConnectionSet(EventLoop& loop, RequestSink& sink, const Clock& clock, Logger& logger,
                              ConnectionSettings settings, std::shared_ptr<ByteBudget> budget, ConnectionLimits& limits)
+    : ConnectionSet(loop, sink, clock, logger, settings, std::move(budget), limits, MemoryLimits()) {}
+
+ConnectionSet::ConnectionSet(EventLoop& loop, RequestSink& sink, const Clock& clock, Logger& logger,
+                             ConnectionSettings settings, std::shared_ptr<ByteBudget> budget, ConnectionLimits& limits,
+                             const MemoryLimits& memory)
     : loop_(loop),
       sink_(sink),
       clock_(clock),
       settings_(settings),
-      pool_(std::make_shared<FramePool>(kPoolPerLoop)),
+      memory_(std::make_unique<LoopMemory>(memory)),
+      pool_(std::make_shared<FramePool>(memory.spare_frames)),
       budget_(std::move(budget)),
       limits_(limits),
       closings_(clock, logger),
@@ -52,7 +59,23 @@ bool ConnectionSet::close_least_recently_used(std::string_view exempt_listener) 
   return true;
 }
 
+void ConnectionSet::list_activity(std::string_view exempt_listener,
+                                  std::vector<std::pair<MonotonicNs, std::uint64_t>>& activity) const {
+  for (const auto& [id, connection] : connections_) {
+    if (connection->peer()->listener_name != exempt_listener) activity.emplace_back(connection->last_activity(), id);
+  }
+}
+
+void ConnectionSet::close(std::uint64_t id, std::string_view why) {
+  const auto entry = connections_.find(id);
+  if (entry == connections_.end()) return;
+  report(*entry->second->peer(), why);
+  remove(id);
+}
+
 void ConnectionSet::close_all() {
+  loop_.cancel(std::exchange(progress_timer_, 0));
+  waiting_for_responses_.clear();
   while (!connections_.empty()) remove(connections_.begin()->first);
 }
 
@@ -60,6 +83,7 @@ void ConnectionSet::remove(std::uint64_t id) {
   const std::shared_ptr<const protocol::Peer> peer = erase(id);
   limits_.leave(peer->remote_host, peer->listener_name);
   sink_.disconnected(*peer);
+  wake_for_response_memory();
 }
 
 std::shared_ptr<const protocol::Peer> ConnectionSet::erase(std::uint64_t id) {
@@ -127,12 +151,66 @@ void ConnectionSet::drive_deferred(std::uint64_t id) {
   });
 }
 
-void ConnectionSet::wake_when_memory_is_there(std::uint64_t id, ByteCount wanted, ByteBudget& budget) {
-  budget.wait(wanted, [this, loop = &loop_, id] {
+ByteCount ConnectionSet::largest_request() const {
+  return std::min(settings_.request_max_bytes, memory_->limits().largest_request);
+}
+
+std::function<void()> ConnectionSet::memory_waker(std::uint64_t id) {
+  return [this, loop = &loop_, id] {
     loop->post([this, id] {
       auto entry = connections_.find(id);
-      if (entry != connections_.end()) entry->second->memory_is_there();
+      if (entry != connections_.end()) return entry->second->memory_is_there();
+      // The budget has counted on this connection to take the memory, and has left others waiting.
+      budget_->give_back({0});
     });
+  };
+}
+
+void ConnectionSet::wake_when_memory_is_there(std::uint64_t id, ByteCount wanted, ByteBudget& budget) {
+  budget.wait(wanted, memory_waker(id));
+}
+
+void ConnectionSet::wake_when_memory_is_available(std::uint64_t id, ByteCount wanted) {
+  budget_->wait_until_available(wanted, memory_waker(id));
+}
+
+void ConnectionSet::watch_progress() {
+  if (progress_timer_ != 0) return;
+  progress_timer_ = loop_.schedule(clock_.monotonic() + to_ns(kProgressCheckInterval), [this] { check_progress(); });
+}
+
+// All verdicts come before the first closing, which would end the shortage and spare the other stalled clients.
+void ConnectionSet::check_progress() {
+  progress_timer_ = 0;
+  std::vector<std::pair<std::uint64_t, std::string>> stalled;
+  for (const auto& [id, connection] : connections_) {
+    if (!connection->holds_memory()) continue;
+    watch_progress();
+    if (std::optional<std::string> why = connection->check_progress()) stalled.emplace_back(id, *std::move(why));
+  }
+  for (const auto& [id, why] : stalled) close(id, why);
+}
+
+// Requests that were handed over before the memory was full can still have large responses.
+void ConnectionSet::response_memory_changed(const Connection& changed) {
+  while ((memory_->response_bytes() - changed.response_memory()).value > 2 * memory_->limits().responses.value) {
+    const Connection* oldest = nullptr;
+    for (const auto& [id, connection] : connections_) {
+      if (connection.get() == &changed || connection->response_memory().value == 0) continue;
+      if (oldest == nullptr || connection->last_activity() < oldest->last_activity()) oldest = connection.get();
+    }
+    CHECK(oldest != nullptr, "no connection holds the {} bytes of responses", memory_->response_bytes());
+    close(oldest->peer()->connection_id, "unread responses have used up their memory, and this one has waited longest");
+  }
+  wake_for_response_memory();
+}
+
+void ConnectionSet::wake_for_response_memory() {
+  if (waiting_for_responses_.empty() || memory_->are_responses_full()) return;
+  loop_.post([this, ids = std::exchange(waiting_for_responses_, {})] {
+    for (const std::uint64_t id : ids) {
+      if (const auto entry = connections_.find(id); entry != connections_.end()) entry->second->response_memory_is_there();
+    }
   });
 }
 

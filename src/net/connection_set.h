@@ -3,10 +3,12 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -25,6 +27,9 @@
 
 namespace cordwood::net {
 
+class LoopMemory;
+struct MemoryLimits;
+
 struct ConnectionSettings {
   ByteCount request_max_bytes{100 * MiB};
   DurationMs max_idle_ms{600'000};
@@ -35,6 +40,8 @@ class alignas(kFalseSharingBytes) ConnectionSet {
  public:
   ConnectionSet(EventLoop& loop, RequestSink& sink, const Clock& clock, Logger& logger, ConnectionSettings settings,
                 std::shared_ptr<ByteBudget> budget, ConnectionLimits& limits);
+  ConnectionSet(EventLoop& loop, RequestSink& sink, const Clock& clock, Logger& logger, ConnectionSettings settings,
+                std::shared_ptr<ByteBudget> budget, ConnectionLimits& limits, const MemoryLimits& memory);
   ~ConnectionSet();
 
   // Takes over a connected socket that the limits have admitted under the peer's remote_host and listener_name. With
@@ -53,6 +60,10 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   static constexpr std::int32_t kMaxGuests = 16;
   // Closes the connection that has been idle longest, on any listener but this one. Returns false if there is none.
   bool close_least_recently_used(std::string_view exempt_listener);
+  // Appends the time of the last activity and the id of each connection, on any listener but this one.
+  void list_activity(std::string_view exempt_listener, std::vector<std::pair<MonotonicNs, std::uint64_t>>& activity) const;
+  // Does nothing if the connection is not here.
+  void close(std::uint64_t id, std::string_view why);
   // From now on no request is handed over; answers still go out.
   void quiesce() { quiet_ = true; }
   // Closes every connection and tells the sink.
@@ -71,6 +82,9 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   const ConnectionSettings& settings() const { return settings_; }
   const std::shared_ptr<FramePool>& pool() const { return pool_; }
   const std::shared_ptr<ByteBudget>& budget() const { return budget_; }
+  LoopMemory& memory() const { return *memory_; }
+  // socket.request.max.bytes, or less if the memory budget is small.
+  ByteCount largest_request() const;
   // For one read at a time. Its content is gone when another connection is driven.
   MutableBytesView scratch() { return read_buffer_.prepare(); }
   ReadBuffer& read_buffer() { return read_buffer_; }
@@ -83,6 +97,13 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   void drive_deferred(std::uint64_t id);
   void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted) { wake_when_memory_is_there(id, wanted, *budget_); }
   void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted, ByteBudget& budget);
+  // For ByteBudget::take_if_available().
+  void wake_when_memory_is_available(std::uint64_t id, ByteCount wanted);
+  void wake_when_response_memory_is_there(std::uint64_t id) { waiting_for_responses_.push_back(id); }
+  // Calls Connection::check_progress() regularly, until no connection holds memory.
+  void watch_progress();
+  // Wakes the connections that wait for that memory, or closes others than `changed` if they hold far too much.
+  void response_memory_changed(const Connection& changed);
   ReadMode read_mode() const { return disk_pool_ == nullptr ? ReadMode::may_wait : ReadMode::cached_only; }
   // Calls Connection::cold_bytes_are_there() later, if the connection still exists.
   void read_cold_range(std::uint64_t id, FileRange range);
@@ -100,11 +121,15 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   std::shared_ptr<const protocol::Peer> erase(std::uint64_t id);
   // Returns false if the set has kMaxGuests. Safe for all threads.
   bool admit_guest();
+  std::function<void()> memory_waker(std::uint64_t id);
+  void check_progress();
+  void wake_for_response_memory();
 
   EventLoop& loop_;
   RequestSink& sink_;
   const Clock& clock_;
   ConnectionSettings settings_;
+  std::unique_ptr<LoopMemory> memory_;
   std::shared_ptr<FramePool> pool_;
   std::shared_ptr<ByteBudget> budget_;
   ConnectionLimits& limits_;
@@ -114,6 +139,8 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   SharedReads shared_reads_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;
   std::vector<ConnectionSet*> siblings_;
+  std::vector<std::uint64_t> waiting_for_responses_;  // in order of arrival
+  TimerId progress_timer_ = 0;
   std::atomic<std::int32_t> guests_ = 0;  // including those that are on their way here
   bool driving_ = false;
   bool quiet_ = false;

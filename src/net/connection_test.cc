@@ -606,6 +606,40 @@ TEST(Connection, ARequestThatWaitsIsNotIdle) {
   EXPECT_EQ(s.received(client), text_of(framed("at last")));
 }
 
+TEST(Connection, ARequestWaitsOnlyBrieflyAfterItsClientHasShutDown) {
+  for (const auto& [idle, expected] : {std::pair{3'000, 3'000}, {600'000, 10'000}, {-1, 10'000}}) {
+    HeldRequests held;
+    Stepped s([&](protocol::Request request) { held.hold(std::move(request)); }, {.max_idle_ms = {idle}});
+    auto client = s.connect();
+    s.send(client, framed("long poll"));
+    s.run();
+    s.clock.advance({60'000});
+    s.run();
+    ::shutdown(client.get(), SHUT_WR);
+    s.run();
+    s.clock.advance({expected - 1});
+    s.run();
+    EXPECT_EQ(s.limits.count(), 1) << idle;
+    s.clock.advance({1});
+    s.run();
+    EXPECT_EQ(s.limits.count(), 0) << idle;
+  }
+}
+
+TEST(Connection, RequestsAfterOneThatWaitsSurviveTheShutdownOfTheirClient) {
+  HeldRequests held;
+  Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
+  auto client = s.connect();
+  s.send(client, as_bytes(framed_texts({"waits", "acks=0"})));
+  ::shutdown(client.get(), SHUT_WR);
+  s.run();
+  s.clock.advance({60'000});
+  s.run();
+  held.take().responder.send_nothing();
+  s.run();
+  EXPECT_EQ(held.count(), 1U);
+}
+
 TEST(Connection, AHalfSentFrameIsIdle) {
   Stepped s(TestSink::echo, {.request_max_bytes = {1000}, .max_idle_ms = {10'000}});
   auto client = s.connect();
@@ -883,8 +917,10 @@ TEST(Connection, ALargeRequestThatStopsArrivingMakesWayForThoseThatWait) {
   s.send(waiting, BytesView(large).subspan(130 * KiB));
   s.run();
   EXPECT_EQ(s.sink.handled(), 0u);
-  s.clock.advance({10'000});
-  s.run();
+  for (int i = 0; i < 3; ++i) {
+    s.clock.advance({1'000});
+    s.run();
+  }
   EXPECT_TRUE(s.logger.contains("stalled while other connections were waiting for memory"));
   EXPECT_EQ(s.sink.handled(), 1u);
   EXPECT_EQ(s.set.size(), 1u);

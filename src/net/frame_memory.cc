@@ -1,8 +1,12 @@
 #include "net/frame_memory.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <bit>
 #include <cstdlib>
+#include <memory>
 #include <utility>
 
 #include "base/check.h"
@@ -20,6 +24,12 @@ MemoryBlock usable_up_to(MemoryBlock block, [[maybe_unused]] std::size_t size) {
   return block;
 }
 
+// The allocator keeps freed pages for a while, although the budget has given them to the next request.
+void release_pages(void* start, std::size_t size) {
+  const auto page = static_cast<std::size_t>(::getpagesize());
+  if (std::align(page, page, start, size) != nullptr) ::madvise(start, size / page * page, MADV_DONTNEED);
+}
+
 }  // namespace
 
 MemoryBlock::MemoryBlock(std::size_t capacity) { grow(capacity); }
@@ -35,6 +45,8 @@ MemoryBlock& MemoryBlock::operator=(MemoryBlock&& other) noexcept {
 
 // jemalloc takes its slow path for a null pointer.
 MemoryBlock::~MemoryBlock() {
+  constexpr std::size_t kMinReleasedBytes = 8 * MiB;
+  if (capacity_ >= kMinReleasedBytes) release_pages(data_, capacity_);
   if (data_ != nullptr) std::free(data_);
 }
 
@@ -57,6 +69,27 @@ MemoryBlock FramePool::take(std::size_t at_least) {
     }
   }
   return MemoryBlock(at_least);
+}
+
+MemoryBlock FramePool::take_rounded_up(std::size_t at_least) {
+  const std::size_t capacity = std::bit_ceil(at_least);
+  std::vector<MemoryBlock> evicted;  // freed after the lock
+  {
+    const MutexLock lock(mu_);
+    const auto found = std::ranges::find(kept_.rbegin(), kept_.rend(), capacity, &MemoryBlock::capacity);
+    if (found != kept_.rend()) {
+      MemoryBlock block = std::move(*found);
+      kept_.erase(std::next(found).base());
+      bytes_kept_ -= capacity;
+      return block;
+    }
+    // Sizes that are no longer in use must not fill the pool.
+    if (bytes_kept_ + capacity > keep_at_most_) {
+      evicted.swap(kept_);
+      bytes_kept_ = 0;
+    }
+  }
+  return MemoryBlock(capacity);
 }
 
 void FramePool::give_back(MemoryBlock block) {

@@ -40,6 +40,8 @@ class alignas(kFalseSharingBytes) FramePool {
 
   // A block that is kept, or a new one of `at_least` bytes.
   MemoryBlock take(std::size_t at_least);
+  // A block whose capacity is the next power of two.
+  MemoryBlock take_rounded_up(std::size_t at_least);
   // Kept when there is room for it, else freed.
   void give_back(MemoryBlock block);
   std::size_t bytes_kept() const;  // without the small blocks

@@ -1,10 +1,13 @@
 #include "net/frame_reader.h"
 
 #include <algorithm>
+#include <bit>
 #include <cstring>
+#include <optional>
 #include <utility>
 
 #include "base/check.h"
+#include "base/resources/memory_pool.h"
 #include "base/threads/spares.h"
 
 namespace cordwood::net {
@@ -24,10 +27,19 @@ struct alignas(kFalseSharingBytes / 2) FrameReader::Sources {
   std::shared_ptr<ByteBudget> budget;
 };
 
+struct FrameReader::Reservations {
+  std::vector<MemoryReservation> each;
+};
+
 class FrameReader::PooledFrame final : public protocol::Frame {
  public:
-  PooledFrame(MemoryBlock block, std::size_t size, std::size_t charged, std::shared_ptr<const Sources> sources)
-      : block_(std::move(block)), size_(size), charged_(charged), sources_(std::move(sources)) {}
+  PooledFrame(MemoryBlock block, std::size_t size, std::size_t charged, std::shared_ptr<const Sources> sources,
+              std::unique_ptr<Reservations> reservations = nullptr)
+      : block_(std::move(block)),
+        size_(size),
+        charged_(charged),
+        sources_(std::move(sources)),
+        reservations_(std::move(reservations)) {}
   ~PooledFrame() override { sources_->give_back(std::move(block_), size_, charged_); }
   MutableBytesView bytes() override { return {block_.data(), size_}; }
 
@@ -41,6 +53,7 @@ class FrameReader::PooledFrame final : public protocol::Frame {
   std::size_t size_;
   std::size_t charged_;
   std::shared_ptr<const Sources> sources_;
+  std::unique_ptr<Reservations> reservations_;
 };
 
 FrameReader::FrameReader(std::shared_ptr<FramePool> pool, std::shared_ptr<ByteBudget> budget, ByteCount largest)
@@ -98,7 +111,9 @@ FrameReader::State FrameReader::filled(std::size_t count) {
 
 std::unique_ptr<protocol::Frame> FrameReader::frame() {
   CHECK(size_bytes_ == 4 && filled_ == static_cast<std::size_t>(size_), "no frame is complete");
-  auto whole = std::make_unique<PooledFrame>(std::move(block_), filled_, std::exchange(charged_, 0), sources_);
+  auto whole = std::make_unique<PooledFrame>(std::move(block_), filled_, std::exchange(charged_, 0), sources_,
+                                             std::move(reservations_));
+  is_admitted_ = false;
   if (std::exchange(overdrawn_, false)) budget().end_overdraft(this);
   size_bytes_ = 0;
   size_ = 0;
@@ -117,6 +132,7 @@ std::unique_ptr<protocol::Frame> FrameReader::frame_of(BytesView bytes) {
 bool FrameReader::make_room() {
   if (filled_ < block_.capacity()) return true;
   if (advance_ == Advance::minimal) return make_minimal_room();
+  if (advance_ == Advance::whole) return uses_large_pools() ? make_large_room() : make_whole_room();
   auto size = static_cast<std::size_t>(size_);
   if (size <= kFirstPiece) {
     budget().take({size_});
@@ -136,6 +152,47 @@ bool FrameReader::make_room() {
     block_.grow(capacity);
   }
   charged_ = capacity;
+  return true;
+}
+
+bool FrameReader::uses_large_pools() const {
+  return advance_ == Advance::whole && std::cmp_greater(size_, FramePool::kLargestKept) && large_pools_ != nullptr &&
+         !large_pools_->empty();
+}
+
+bool FrameReader::make_whole_room() {
+  const auto size = static_cast<std::size_t>(size_);
+  const bool is_rounded_up = size > kFirstPiece && size <= FramePool::kLargestKept;
+  wanted_ = is_rounded_up ? std::bit_ceil(size) : size;
+  if (size <= guaranteed_size_) {
+    budget().take(memory_wanted());
+  } else {
+    is_admitted_ = budget().take_if_available(memory_wanted());
+    if (!is_admitted_) return false;
+  }
+  charged_ = wanted_;
+  block_ = size <= kFirstPiece ? sources_->pool->take_small(size)
+           : is_rounded_up     ? sources_->pool->take_rounded_up(size)
+                               : MemoryBlock(size);
+  return true;
+}
+
+bool FrameReader::make_large_room() {
+  // A client that only announces a large frame, such as one that speaks another protocol, reserves nothing.
+  if (block_.capacity() == 0) {
+    block_.grow(kMinimalPiece);
+    return true;
+  }
+  wanted_ = static_cast<std::size_t>(size_);
+  auto reservations = std::make_unique<Reservations>();
+  for (const std::shared_ptr<MemoryPool>& pool : *large_pools_) {
+    std::optional<MemoryReservation> reservation = pool->try_reserve(memory_wanted());
+    if (!reservation) return false;
+    reservations->each.push_back(*std::move(reservation));
+  }
+  reservations_ = std::move(reservations);
+  is_admitted_ = true;
+  block_.grow(wanted_);
   return true;
 }
 

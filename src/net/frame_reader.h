@@ -1,17 +1,21 @@
 // net/frame_reader.h — cuts the byte stream of a connection into frames: i32 size, then that many bytes.
 //
-// The size is a claim: memory is taken as the bytes arrive, at first kFirstPiece and then doubling, so that announcing
-// 100 MiB costs the announcer as much as us. Between frames the reader holds no memory.
+// Advance says when a frame gets its memory. Between frames the reader holds none.
 // One thread: the connection's loop. The frames that it hands out may be freed anywhere.
 #pragma once
 
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "base/bytes.h"
 #include "net/byte_budget.h"
 #include "net/frame_memory.h"
 #include "protocol/exchange.h"
+
+namespace cordwood {
+class MemoryPool;
+}
 
 namespace cordwood::net {
 
@@ -29,11 +33,25 @@ class FrameReader {
   FrameReader(const FrameReader&) = delete;
   FrameReader& operator=(const FrameReader&) = delete;
 
-  // How much memory a frame gets before its bytes arrive. With `minimal`, that is kMinimalPiece and never a pooled block.
-  enum class Advance : std::uint8_t { normal, minimal };
+  // How much memory a frame gets before its bytes arrive.
+  enum class Advance : std::uint8_t {
+    normal,   // kFirstPiece, which then doubles
+    minimal,  // kMinimalPiece, which then doubles; never a pooled block
+    whole,    // all of it, so that a frame that waits for memory holds none
+  };
   // Replaces the arguments of the constructor. Call it between frames.
   void set_limits(std::shared_ptr<ByteBudget> budget, ByteCount largest, Advance advance);
   ByteBudget& budget() const;
+
+  // The next four are for Advance::whole.
+  // A frame above FramePool::kLargestKept then reserves its memory in each of `pools` instead of in the budget. The
+  // pools cannot be waited for, so the caller must try again. `pools` must outlive the reader.
+  void set_large_pools(const std::vector<std::shared_ptr<MemoryPool>>& pools) { large_pools_ = &pools; }
+  bool uses_large_pools() const;
+  // Frames of up to this size never wait for the budget. It is kFirstPiece at first, and must not be larger.
+  void set_guaranteed_size(std::size_t size) { guaranteed_size_ = size; }
+  // The memory of the current frame, if it has not been admitted by the budget or the pools.
+  std::size_t guaranteed_bytes() const { return is_admitted_ ? 0 : block_.capacity(); }
 
   // Takes bytes off the front of `input` until one frame is complete or nothing is left.
   State take(BytesView& input);
@@ -66,9 +84,12 @@ class FrameReader {
  private:
   struct Sources;
   class PooledFrame;
+  struct Reservations;
 
   bool make_room();
   bool make_minimal_room();
+  bool make_whole_room();
+  bool make_large_room();
 
   std::shared_ptr<const Sources> sources_;
   std::int64_t largest_;
@@ -81,6 +102,10 @@ class FrameReader {
   std::size_t charged_ = 0;     // taken from the budget for block_
   std::size_t wanted_ = 0;      // the piece that the budget refused
   bool overdrawn_ = false;
+  bool is_admitted_ = false;
+  std::size_t guaranteed_size_ = kFirstPiece;
+  const std::vector<std::shared_ptr<MemoryPool>>* large_pools_ = nullptr;
+  std::unique_ptr<Reservations> reservations_;  // in the large pools; released after block_
   MemoryBlock block_;
 };
 

@@ -58,6 +58,15 @@ void PayloadWriter::start_framed(protocol::Payload payload) {
   length_sent_ = sizeof length_;
 }
 
+ByteCount PayloadWriter::memory_held() const {
+  if (!busy_) return {0};
+  std::size_t bytes = rest_.capacity() + payload_.pieces.capacity() * sizeof(protocol::Payload::Piece);
+  for (const protocol::Payload::Piece& piece : payload_.pieces) {
+    if (const auto* memory = std::get_if<ByteVector>(&piece)) bytes += memory->capacity();
+  }
+  return {static_cast<std::int64_t>(bytes)};
+}
+
 bool PayloadWriter::join(protocol::Payload& payload) {
   return append(payload, sizeof length_);
 }

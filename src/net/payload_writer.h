@@ -54,6 +54,10 @@ class PayloadWriter {
   // Blocks until all of `range` is read. Errors: those of the source; io if the file is shorter.
   static Result<ByteVector> read_cold_range(const FileRange& range);
 
+  // Of the response that is being sent: its size on the wire, and the memory that it takes.
+  ByteCount response_size() const { return {load_be<std::int32_t>(length_, 0)}; }
+  ByteCount memory_held() const;
+
   std::uint64_t bytes_sent() const { return bytes_sent_; }  // of all answers
   const std::string& error() const { return error_; }
   // True when the failure is the peer's going away, which is nothing to report.

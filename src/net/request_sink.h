@@ -20,6 +20,9 @@ class RequestSink {
   // have a new Peer with the same connection_id. Call Server::quiesce() before stop() if this can return true, or a
   // connection that is moving is closed without a call of disconnected().
   virtual bool may_move(const protocol::Peer&) { return false; }
+  // Whether the response to this request is known to be small. The request then does not wait while unread responses
+  // use up their memory.
+  virtual bool has_small_response(BytesView /*frame*/) { return false; }
   // The connection is gone. Called on its loop, after its last handle().
   virtual void disconnected(const protocol::Peer& peer) = 0;
 };

@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/cpus.h"
 #include "net/address.h"
+#include "net/memory/loop_memory.h"
 
 namespace cordwood::net {
 namespace {
@@ -21,14 +22,38 @@ namespace {
 constexpr std::int32_t kMaxHandshakeThreads = 4;
 constexpr std::size_t kMaxColdReadThreads = 4;
 
+// Each loop keeps buffers and spare objects, so a small budget gets fewer loops than a large machine has cores.
+ServerOptions with_loop_count(ServerOptions options) {
+  constexpr std::int64_t kBudgetPerLoop = 64 * MiB;
+  if (options.loops > 0) return options;
+  options.loops = available_cpus();
+  if (options.memory) {
+    const std::int64_t affordable = std::max<std::int64_t>(1, options.memory->total().value / kBudgetPerLoop);
+    options.loops = static_cast<std::int32_t>(std::min<std::int64_t>(options.loops, affordable));
+  }
+  return options;
+}
+
+MemoryLimits memory_limits_of(const ServerOptions& options) {
+  if (!options.memory) return {.ordinary_requests = options.request_memory};
+  return memory_limits(*options.memory, options.request_memory, options.connections.request_max_bytes, options.loops);
+}
+
 }  // namespace
 
+struct Server::ExcessConnections {
+  std::string exempt_listener;
+  std::int64_t max_connections = 0;
+  std::vector<std::pair<MonotonicNs, std::uint64_t>> activity;
+};
+
 Server::Server(ServerOptions options, RequestSink& sink, const Clock& clock, Logger& logger)
-    : options_(std::move(options)),
+    : options_(with_loop_count(std::move(options))),
       sink_(sink),
       clock_(clock),
       logger_(logger),
-      budget_(std::make_shared<ByteBudget>(options_.request_memory)),
+      memory_limits_(std::make_unique<const MemoryLimits>(memory_limits_of(options_))),
+      budget_(std::make_shared<ByteBudget>(memory_limits_->ordinary_requests)),
       limits_(options_.max_connections, options_.max_connections_per_ip) {}
 
 Server::~Server() { stop(); }
@@ -60,20 +85,19 @@ Result<void> Server::start() {
 }
 
 Result<void> Server::start_loops_and_listeners() {
-  std::int32_t count = options_.loops;
-  if (count <= 0) count = available_cpus();
-  for (std::int32_t i = 0; i < count; ++i) {
+  for (std::int32_t i = 0; i < options_.loops; ++i) {
     auto loop = std::make_unique<Loop>();
     loop->events = TRY(EventLoop::open(clock_));
     loop->events->join_group(this);
     loop->connections = std::make_unique<ConnectionSet>(*loop->events, sink_, clock_, logger_, options_.connections,
-                                                        budget_, limits_);
+                                                        budget_, limits_, *memory_limits_);
     for (const auto& earlier : loops_) {
       earlier->connections->add_sibling(*loop->connections);
       loop->connections->add_sibling(*earlier->connections);
     }
     loops_.push_back(std::move(loop));
   }
+  has_loops_ = true;
   if (!secured_listeners().empty()) open_login_gates();
   for (auto& listener : listeners_) {
     listener->limit_rates(rates_);
@@ -104,7 +128,8 @@ void Server::add_metrics(metrics::Registry& registry) {
 }
 
 void Server::open_login_gates() {
-  login_budget_ = std::make_shared<ByteBudget>(options_.login_memory);
+  const ByteCount affordable = options_.memory ? ByteCount{options_.memory->requests().value / 4} : options_.login_memory;
+  login_budget_ = std::make_shared<ByteBudget>(std::min(options_.login_memory, affordable));
   pending_logins_ = std::make_unique<PendingLogins>(
       options_.max_pending_logins > 0 ? options_.max_pending_logins : PendingLogins::default_capacity(),
       [this](std::uint64_t id) { loop_of(id).events->post([this, id] { loop_of(id).logins->evict(id); }); });
@@ -212,6 +237,37 @@ Result<UniqueFd> Server::connect_in_process(std::string principal) {
     loop.events->post([&loop, transport, peer] { loop.connections->add(std::move(*transport), peer); });
   });
   return client;
+}
+
+Server::MemoryUse Server::memory_use() const {
+  MemoryUse use{.requests = budget_->used(), .request_limit = budget_->limit()};
+  for (const auto& loop : loops_) {
+    use.responses += loop->connections->memory().response_bytes();
+    if (options_.memory) use.response_limit += memory_limits_->responses;
+  }
+  return use;
+}
+
+void Server::set_connection_limits(ConnectionLimits::Settings limits) {
+  auto excess = std::make_shared<ExcessConnections>(ExcessConnections{limits.exempt_listener, limits.max_connections});
+  limits_.reconfigure(std::move(limits));
+  if (has_loops_ && limits_.count() > excess->max_connections) find_excess_connections(std::move(excess), 0);
+}
+
+// Visits the loops in turn. The last one chooses the connections, and each loop closes those that it has by then.
+void Server::find_excess_connections(std::shared_ptr<ExcessConnections> excess, std::size_t loop) {
+  loops_[loop]->events->post([this, excess = std::move(excess), loop] {
+    loops_[loop]->connections->list_activity(excess->exempt_listener, excess->activity);
+    if (loop + 1 < loops_.size()) return find_excess_connections(excess, loop + 1);
+    std::ranges::sort(excess->activity);
+    const std::int64_t count = std::clamp<std::int64_t>(limits_.count() - excess->max_connections, 0, std::ssize(excess->activity));
+    excess->activity.resize(static_cast<std::size_t>(count));
+    for (const auto& each : loops_) {
+      each->events->post([excess, &connections = *each->connections] {
+        for (const auto& [time, id] : excess->activity) connections.close(id, "max.connections was lowered");
+      });
+    }
+  });
 }
 
 // As in Kafka, the inter-broker listener takes its slot from the least recently used connection of some loop.

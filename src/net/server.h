@@ -1,6 +1,7 @@
 // net/server.h — listeners, loops and the connections between them and a RequestSink.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -19,6 +20,10 @@
 #include "net/listener.h"
 #include "net/request_sink.h"
 
+namespace cordwood {
+class MemoryBudget;
+}
+
 namespace cordwood::net {
 
 struct ServerOptions {
@@ -34,6 +39,8 @@ struct ServerOptions {
   DurationMs authentication_timeout{30'000};  // for the TLS handshake and the SASL login together
   ByteCount login_memory{32 * MiB};           // like request_memory, for all clients that have not logged in
   std::size_t max_pending_logins = 0;         // 0 for PendingLogins::default_capacity()
+  // Lowers request_memory if it is small, and limits unread responses. May be null.
+  std::shared_ptr<const MemoryBudget> memory = nullptr;
 };
 
 // One thread makes, starts and stops it. Must outlive every request that it handed to the sink: their answers and the
@@ -68,8 +75,9 @@ class Server {
   // Stops accepting, closes every connection, ends the loops. Answers that come later are dropped. Idempotent.
   void stop();
 
-  // Replaces the limits of ServerOptions. May be called from any thread, also before start().
-  void set_connection_limits(ConnectionLimits::Settings limits) { limits_.reconfigure(std::move(limits)); }
+  // Replaces the limits of ServerOptions. If there are more than max_connections, those that were used least recently are
+  // closed, except on the exempt listener. May be called from any thread, also before start().
+  void set_connection_limits(ConnectionLimits::Settings limits);
   void set_connection_rates(ConnectionRates::Settings rates) { rates_.reconfigure(std::move(rates)); }
 
   // Optional, before start(). Adds the metrics of LoginMetrics if a listener uses TLS or SASL. `registry` must outlive stop().
@@ -81,7 +89,15 @@ class Server {
 
   std::size_t connections() const { return static_cast<std::size_t>(limits_.count()); }
 
+  struct MemoryUse {
+    ByteCount requests, request_limit;    // without large requests
+    ByteCount responses, response_limit;  // that their clients have not read
+  };
+  // May be called from any thread after start().
+  MemoryUse memory_use() const;
+
  private:
+  struct ExcessConnections;
   struct Loop {
     std::unique_ptr<EventLoop> events;
     std::unique_ptr<ConnectionSet> connections;
@@ -94,12 +110,14 @@ class Server {
   std::vector<std::string> secured_listeners() const;
   void open_login_gates();
   void close_excess_connection(std::string exempt_listener, std::size_t first_loop, std::size_t loops_left);
+  void find_excess_connections(std::shared_ptr<ExcessConnections> excess, std::size_t loop);
   Loop& loop_of(std::uint64_t connection_id) { return *loops_[connection_id % loops_.size()]; }
 
   ServerOptions options_;
   RequestSink& sink_;
   const Clock& clock_;
   Logger& logger_;
+  std::unique_ptr<const MemoryLimits> memory_limits_;
   std::shared_ptr<ByteBudget> budget_;
   ConnectionLimits limits_;
   ConnectionRates rates_;
@@ -109,6 +127,7 @@ class Server {
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::vector<Bound> bound_;
   std::vector<std::unique_ptr<Loop>> loops_;
+  std::atomic<bool> has_loops_ = false;  // loops_ is complete
   // Null if all listeners are plaintext. Separate, so that a stalled disk does not stop handshakes.
   std::unique_ptr<IoPool> handshake_pool_;
   std::unique_ptr<IoPool> disk_pool_;

@@ -13,6 +13,7 @@
 
 #include "broker/configs/config_value.h"
 #include "broker/dynamic_settings.h"
+#include "broker/lifecycle/memory_settings.h"
 #include "broker/security/listener_settings.h"
 #include "broker/security/quotas/ip_rates.h"
 #include "net/address.h"
@@ -44,7 +45,10 @@ Result<void> add_connection_override(std::string_view entry, std::map<std::strin
 class ConnectionLimitFollower {
  public:
   ConnectionLimitFollower(broker::Broker& broker, net::Server& server)
-      : config_(broker.config()), logger_(broker.logger()), server_(server) {}
+      : config_(broker.config()),
+        logger_(broker.logger()),
+        server_(server),
+        affordable_connections_(broker::affordable_connections(broker.memory(), config_)) {}
 
   // `before` is null for the first image.
   void apply(const Image* before, const Image& image) {
@@ -82,6 +86,7 @@ class ConnectionLimitFollower {
     }
     net::ConnectionLimits::Settings limits{
         settings.max_connections, settings.max_connections_per_ip, overrides_, {}, {}};
+    limits.max_connections = std::min(limits.max_connections, affordable_connections_);
     if (config_.listeners.size() > 1) limits.exempt_listener = config_.inter_broker_listener_name;
     rates_.exempt_listener = limits.exempt_listener;
     rates_.broker = limit(kCreationRateKey);
@@ -119,6 +124,7 @@ class ConnectionLimitFollower {
   const broker::Config& config_;
   Logger& logger_;
   net::Server& server_;
+  const std::int64_t affordable_connections_;
   broker::IpRateTracker ip_rates_;
   net::ConnectionRates::Settings rates_;
   std::string overrides_text_;

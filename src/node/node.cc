@@ -1,10 +1,12 @@
 #include "node/node.h"
 
 #include <algorithm>
+#include <array>
 #include <future>
 #include <utility>
 
 #include "base/log.h"
+#include "broker/lifecycle/memory_settings.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/security/security.h"
 #include "broker/security/tls/listener_tls.h"
@@ -13,6 +15,7 @@
 #include "node/follow_connection_limits.h"
 #include "node/http/http_settings.h"
 #include "node/listener_options.h"
+#include "node/memory/memory_report.h"
 #include "node/metrics.h"
 #include "node/outbound_security.h"
 #include "node/start_waiter.h"
@@ -30,6 +33,7 @@ Result<net::ServerOptions> server_options(const broker::Config& config) {
   options.loops = config.num_network_threads;
   options.connections.request_max_bytes = config.socket_request_max_bytes;
   options.connections.max_idle_ms = config.connections_max_idle_ms;
+  if (config.queued_max_request_bytes.value > 0) options.request_memory = config.queued_max_request_bytes;
   options.max_connections = config.max_connections;
   options.max_connections_per_ip = config.max_connections_per_ip;
   return options;
@@ -60,7 +64,9 @@ net::ServerOptions Node::with_tls_contexts(net::ServerOptions options) {
 }
 
 Result<std::unique_ptr<Node>> Node::bind(storage::LogEnvironment environment, broker::Config config) {
+  if (!environment.memory) environment.memory = TRY(broker::memory_budget_for(config));
   net::ServerOptions options = TRY(server_options(config));
+  options.memory = environment.memory;
   std::unique_ptr<Node> node(new Node(std::move(environment), std::move(config), std::move(options)));
   TRY(node->server_.bind());
   for (const auto& bound : node->server_.bound()) node->config_.set_bound_port(bound.name, bound.port);
@@ -98,7 +104,8 @@ std::unique_ptr<MonitoringService> Node::make_http_service() {
   const broker::View view(*broker_);
   const auto text = [this, view] {
     return broker_metrics_text(view, storage_->directories(), *environment_.fs, *environment_.clock, monitoring_.version,
-                               *monitoring_.started);
+                               *monitoring_.started) +
+           memory_metrics_text(*broker_, server_);
   };
   if (!monitoring_.make_service) return std::make_unique<MonitoringService>(http_->rules(), text);
   const auto client_route = [this] {
@@ -133,6 +140,7 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
   }
   broker_ = TRY(broker::Broker::start(environment_, config_, std::move(options)));
   sink_.plug_in(*broker_);
+  log_small_memory_budget(*broker_);
   if (network_) follow_certificate_reloads(*broker_, *network_);
   broker_->when_ready([waiter](Result<void> outcome) { waiter->set_outcome(std::move(outcome)); });
   if (auto started = config_.is_cluster_member ? join_cluster(*waiter, stop_requested) : listen(); !started) {
@@ -177,6 +185,13 @@ void Node::hand_over() {
 // An operation is bound to its loop, and can briefly outlive a response that the request worker has sent.
 bool Node::BrokerSink::may_move(const protocol::Peer& peer) {
   return !broker_->delayed_operations().has_waiting(peer.connection_id);
+}
+
+bool Node::BrokerSink::has_small_response(BytesView frame) {
+  // Produce, OffsetCommit, Heartbeat, LeaveGroup, ApiVersions, the APIs of transactions, the heartbeats of the newer
+  // group types, and ShareAcknowledge.
+  static constexpr std::array<std::int16_t, 15> kApiKeys{0, 8, 12, 13, 18, 22, 24, 25, 26, 27, 28, 68, 76, 79, 88};
+  return frame.size() >= sizeof(std::int16_t) && std::ranges::binary_search(kApiKeys, load_be<std::int16_t>(frame, 0));
 }
 
 void Node::stop_monitoring() {

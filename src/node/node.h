@@ -71,6 +71,7 @@ class Node {
     bool joins(const protocol::Peer& peer, BytesView frame) override { return broker_->joins(peer, frame); }
     bool may_be_joined(const protocol::Peer& peer) override { return broker_->may_be_joined(peer); }
     bool may_move(const protocol::Peer& peer) override;
+    bool has_small_response(BytesView frame) override;
     void disconnected(const protocol::Peer& peer) override { broker_->disconnected(peer); }
 
    private:

@@ -112,6 +112,18 @@ std::size_t segments_that_may_be_open() {
   return std::max<std::size_t>(segments, 16);
 }
 
+void shrink_thread_stacks_if_limited() {
+  constexpr std::size_t kStackBytes = std::size_t{2} << 20;
+  const auto is_limited = [](int resource) {
+    rlimit limit{};
+    return ::getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+  };
+  pthread_attr_t attributes;
+  if ((!is_limited(RLIMIT_AS) && !is_limited(RLIMIT_DATA)) || ::pthread_attr_init(&attributes) != 0) return;
+  if (::pthread_attr_setstacksize(&attributes, kStackBytes) == 0) ::pthread_setattr_default_np(&attributes);
+  ::pthread_attr_destroy(&attributes);
+}
+
 void halt() { ::_exit(1); }
 
 void raise_open_files_limit() {

@@ -37,4 +37,7 @@ std::size_t segments_that_may_be_open();
 // The soft limit on open files goes up to the hard one: partitions and connections need one or more each.
 void raise_open_files_limit();
 
+// Under a limit on its address space or data, the process cannot afford 8 MiB for the stack of each thread.
+void shrink_thread_stacks_if_limited();
+
 }  // namespace cordwood::server

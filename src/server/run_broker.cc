@@ -122,6 +122,7 @@ Result<int> run_with_logger(const RunBroker& command, Clock& clock, MonotonicNs 
 Result<int> run_broker(const RunBroker& command, Clock& clock, MonotonicNs began) {
   take_over_signals();
   raise_open_files_limit();
+  shrink_thread_stacks_if_limited();
   if (command.log_format == LogFormat::text) {
     StderrLogger logger(clock);
     return run_with_logger(command, clock, began, logger);

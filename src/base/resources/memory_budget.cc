@@ -43,7 +43,6 @@ MemoryBudget::MemoryBudget(ByteCount total, std::string source, int brokers)
     : total_(std::max(total, kMinTotal)),
       source_(std::move(source)),
       brokers_(std::max(brokers, 1)),
-      // With 256 MiB in all, this holds one request of Kafka's default socket.request.max.bytes.
       large_work_(std::make_shared<MemoryPool>(ByteCount{total_.value / 32 * 13})) {}
 
 std::shared_ptr<MemoryBudget> MemoryBudget::for_process(ByteCount setting, int brokers) {

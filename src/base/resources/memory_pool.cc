@@ -23,7 +23,10 @@ MemoryReservation::~MemoryReservation() {
 
 std::optional<MemoryReservation> MemoryPool::try_reserve(ByteCount bytes) {
   const MutexLock lock(mu_);
-  if (bytes > capacity_ - used_) return std::nullopt;
+  if (bytes > capacity_ - used_) {
+    if (bytes <= capacity_) ++rejections_;
+    return std::nullopt;
+  }
   used_ += bytes;
   return MemoryReservation(shared_from_this(), bytes);
 }
@@ -34,37 +37,19 @@ MemoryReservation MemoryPool::reserve_anyway(ByteCount bytes) {
   return {shared_from_this(), bytes};
 }
 
-void MemoryPool::wait(ByteCount bytes, const void* owner, std::function<void()> wake) {
-  const MutexLock lock(mu_);
-  if (bytes <= capacity_ - used_) return wake();
-  waiters_.push_back({bytes, owner, std::move(wake)});
-}
-
-void MemoryPool::forget_waiters(const void* owner) {
-  const MutexLock lock(mu_);
-  std::erase_if(waiters_, [&](const Waiter& waiter) { return waiter.owner == owner; });
-}
-
-bool MemoryPool::has_waiters() const {
-  const MutexLock lock(mu_);
-  return !waiters_.empty();
-}
-
 ByteCount MemoryPool::used() const {
   const MutexLock lock(mu_);
   return used_;
 }
 
-// Every waiter that fits is woken, in order of arrival, because an earlier one may have gone away.
+std::uint64_t MemoryPool::rejections() const {
+  const MutexLock lock(mu_);
+  return rejections_;
+}
+
 void MemoryPool::release(ByteCount bytes) {
   const MutexLock lock(mu_);
-  used_ = used_ - bytes;
-  const ByteCount available = capacity_ - used_;
-  std::erase_if(waiters_, [available](const Waiter& waiter) {
-    if (waiter.bytes > available) return false;
-    waiter.wake();
-    return true;
-  });
+  used_ -= bytes;
 }
 
 }  // namespace cordwood

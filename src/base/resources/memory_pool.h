@@ -4,10 +4,9 @@
 // and keeps its pool alive.
 #pragma once
 
-#include <functional>
+#include <cstdint>
 #include <memory>
 #include <optional>
-#include <vector>
 
 #include "base/mutex.h"
 #include "base/types.h"
@@ -44,30 +43,20 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   // Reserves even beyond the capacity. It is for work that cannot be rejected, such as loading stored data.
   MemoryReservation reserve_anyway(ByteCount bytes);
 
-  // Calls `wake` once, on any thread and perhaps at once, when try_reserve(bytes) may succeed. `owner` identifies the
-  // caller for forget_waiters(). `wake` runs under the pool's lock, so it may only post to an executor.
-  void wait(ByteCount bytes, const void* owner, std::function<void()> wake);
-  // After this returns, no function that `owner` has passed to wait() is running or will run.
-  void forget_waiters(const void* owner);
-  bool has_waiters() const;
-
   ByteCount capacity() const { return capacity_; }
   ByteCount used() const;
+  // How often try_reserve() has failed for bytes that an empty pool would hold. While it grows, someone is waiting.
+  std::uint64_t rejections() const;
 
  private:
   friend class MemoryReservation;
-  struct Waiter {
-    ByteCount bytes;
-    const void* owner = nullptr;
-    std::function<void()> wake;
-  };
 
   void release(ByteCount bytes);
 
   const ByteCount capacity_;
   mutable Mutex mu_;
   ByteCount used_ GUARDED_BY(mu_){0};
-  std::vector<Waiter> waiters_ GUARDED_BY(mu_);
+  std::uint64_t rejections_ GUARDED_BY(mu_) = 0;
 };
 
 }  // namespace cordwood

@@ -17,6 +17,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/fetch_followers.h"
+#include "broker/handlers/fetch_memory.h"
 #include "broker/handlers/fetch_reading.h"
 #include "broker/handlers/fetch_wait.h"
 #include "broker/handlers/held_replica_requests.h"
@@ -58,14 +59,19 @@ void refuse(Exchange& exchange, const FetchRequest& request, ErrorCode error) {
   exchange.answer(response);
 }
 
+std::size_t count_partitions(const FetchRequest& request) {
+  std::size_t partitions = 0;
+  for (const FetchRequest::Topic& topic : request.topics) partitions += topic.partitions.size();
+  return partitions;
+}
+
 FetchSessionCache::Request session_request(const FetchRequest& request, std::int16_t version, bool is_follower) {
   FetchSessionCache::Request asked;
   asked.session_id = request.session_id;
   asked.epoch = request.session_epoch;
   asked.uses_topic_ids = version >= kFetchByIdFrom;
   asked.privileged = is_follower;
-  std::size_t partitions = 0;
-  for (const FetchRequest::Topic& topic : request.topics) partitions += topic.partitions.size();
+  const std::size_t partitions = count_partitions(request);
   if (partitions > 0) asked.partitions = take_spare<std::vector<FetchPartition>>();
   asked.partitions.reserve(partitions);
   for (const FetchRequest::Topic& topic : request.topics) {
@@ -112,9 +118,8 @@ void apply_fetch_quotas(Broker& broker, const Exchange& exchange, FetchParams& p
   if (allowed) params.max_bytes = std::min(params.max_bytes, allowed->value);
 }
 
-}  // namespace
-
-void handle_fetch(Broker& broker, Exchange exchange) {
+// `memory` is absent at the first attempt.
+void plan_fetch(Broker& broker, Exchange exchange, std::optional<MemoryReservation> memory) {
   FetchParams params;
   FetchPlan plan;
   {
@@ -135,6 +140,10 @@ void handle_fetch(Broker& broker, Exchange exchange) {
     if (request.isolation_level != 0 && request.isolation_level != 1) {
       return refuse(exchange, request, ErrorCode::UNKNOWN_SERVER_ERROR);
     }
+    // Followers are few, and producers wait for them.
+    if (params.reader.is_follower()) memory.emplace();
+    if (!memory) memory = broker.scratch().fetch_memory->reserve_for_reading(count_partitions(request));
+    if (!memory) return wait_for_fetch_memory(broker, std::move(exchange), count_partitions(request), plan_fetch);
     params.max_wait_ms = request.max_wait_ms;
     params.max_bytes =
         std::clamp<std::int64_t>(request.max_bytes, 0, std::max<std::int64_t>(0, broker.config().fetch_max_bytes.value));
@@ -167,7 +176,11 @@ void handle_fetch(Broker& broker, Exchange exchange) {
     record_follower_positions(broker, params.reader, plan.still_idle);
     recycle(plan.still_idle);
   }
-  run_fetch(broker, std::move(exchange), std::move(plan), std::move(params));
+  run_fetch(broker, std::move(exchange), std::move(plan), std::move(params), *std::move(memory));
 }
+
+}  // namespace
+
+void handle_fetch(Broker& broker, Exchange exchange) { plan_fetch(broker, std::move(exchange), std::nullopt); }
 
 }  // namespace cordwood::broker

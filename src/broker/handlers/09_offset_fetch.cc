@@ -20,8 +20,6 @@ using protocol::OffsetFetchRequest;
 using protocol::OffsetFetchResponse;
 
 constexpr std::int16_t kSeveralGroupsFrom = 8;
-// The metadata of this many offsets fits into a response, even if each has the longest string of the protocol.
-constexpr std::size_t kOffsetsPerSlice = kMaxResponseBytes / INT16_MAX;
 
 bool asks_for_all_offsets(const OffsetFetchRequest& request, std::int16_t version) {
   if (version < kSeveralGroupsFrom) return !request.topics;
@@ -36,7 +34,9 @@ bool has_too_much_metadata(Broker& broker, const std::string& group_id, const st
   if (!topics) return false;
   std::size_t offsets = 0;
   for (const Topic& topic : *topics) offsets += topic.partition_indexes.size();
-  if (offsets <= kOffsetsPerSlice) return false;
+  // The metadata of this many offsets fits into a response, even if each has the longest string of the protocol.
+  const auto offsets_per_slice = static_cast<std::size_t>(max_response_bytes(broker) / INT16_MAX);
+  if (offsets <= offsets_per_slice) return false;
 
   caller.version = std::max(caller.version, kSeveralGroupsFrom);
   OffsetFetchRequest request;
@@ -47,14 +47,14 @@ bool has_too_much_metadata(Broker& broker, const std::string& group_id, const st
     slice.name = topic.name;
     if constexpr (requires { topic.topic_id; }) slice.topic_id = topic.topic_id;
     for (std::span<const std::int32_t> rest = topic.partition_indexes; !rest.empty();) {
-      const auto part = rest.first(std::min(rest.size(), kOffsetsPerSlice));
+      const auto part = rest.first(std::min(rest.size(), offsets_per_slice));
       rest = rest.subspan(part.size());
       slice.partition_indexes.assign(part.begin(), part.end());
       const OffsetFetchResponse response = broker.groups().fetch(request, caller);
       for (const auto& fetched : response.groups.front().topics) {
         for (const auto& partition : fetched.partitions) bytes += partition.metadata ? partition.metadata->size() : 0;
       }
-      if (std::cmp_greater(bytes, kMaxResponseBytes)) return true;
+      if (std::cmp_greater(bytes, max_response_bytes(broker))) return true;
     }
   }
   return false;

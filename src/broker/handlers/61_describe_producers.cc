@@ -22,14 +22,15 @@ using protocol::DescribeProducersRequest;
 using protocol::DescribeProducersResponse;
 using protocol::ErrorCode;
 
-// A producer takes 37 bytes in the response.
-constexpr std::size_t kMaxDescribedProducers = kMaxResponseBytes / 37;
+// What a producer takes in the response.
+constexpr std::int64_t kDescribedProducerBytes = 37;
 
 struct DescribeProducersCall {
   explicit DescribeProducersCall(Exchange from) : exchange(std::move(from)) {}
 
   Exchange exchange;
   DescribeProducersResponse response;
+  std::size_t max_producers = 0;
   std::atomic<std::size_t> producers = 0;  // in all partitions so far
 };
 
@@ -61,9 +62,9 @@ std::shared_ptr<Partition> find_described(Broker& broker, const Exchange& exchan
 
 // Takes the log's append lock, which a roll holds across disk I/O.
 void list_producers(DescribeProducersCall& call, const Partition& partition, DescribeProducersResponse::Partition& answer) {
-  if (call.producers > kMaxDescribedProducers) return;
+  if (call.producers > call.max_producers) return;
   const auto producers = partition.log()->active_producers();
-  if ((call.producers += producers.size()) > kMaxDescribedProducers) return;
+  if ((call.producers += producers.size()) > call.max_producers) return;
   answer.active_producers.reserve(producers.size());
   for (const storage::ProducerEntry& producer : producers) {
     auto& entry = answer.active_producers.emplace_back();
@@ -100,6 +101,7 @@ void handle_describe_producers(Broker& broker, Exchange exchange) {
       answers_of[partition].push_back(&answer);
     }
   }
+  call->max_producers = static_cast<std::size_t>(max_response_bytes(broker) / kDescribedProducerBytes);
   std::vector<IoPool::Task> listings;
   for (const auto& partition : partitions) {
     listings.push_back({partition->read_lane(), [call, held = partition, entries = std::move(answers_of[partition])] {
@@ -108,7 +110,7 @@ void handle_describe_producers(Broker& broker, Exchange exchange) {
                         }});
   }
   broker.io_pool().post_all(std::move(listings), [&broker, call] {
-    if (call->producers > kMaxDescribedProducers) return reject_large_response(broker, call->exchange);
+    if (call->producers > call->max_producers) return reject_large_response(broker, call->exchange);
     respond_within_limit(broker, call->exchange, call->response);
   });
 }

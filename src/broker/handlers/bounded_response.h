@@ -1,4 +1,4 @@
-// Sends responses whose size depends on stored data, and rejects the request if they exceed kMaxResponseBytes.
+// Sends responses whose size depends on stored data, and rejects the request if they exceed max_response_bytes().
 #pragma once
 
 #include <cstddef>
@@ -49,7 +49,7 @@ template <class Response>
 void respond_within_limit(Broker& broker, Exchange& exchange, const Response& response) {
   EncodedResponse<Response> encoded;
   encoded.pieces.push_back(encode_response_body(response, exchange.version()));
-  if (std::cmp_greater(encoded.pieces.front().size(), kMaxResponseBytes)) {
+  if (std::cmp_greater(encoded.pieces.front().size(), max_response_bytes(broker))) {
     return reject_large_response(broker, exchange);
   }
   count_errors(response, exchange.version(), encoded.errors);
@@ -77,7 +77,7 @@ class ResponseBuilder {
     const ByteVector bytes = encode_response_body(single, exchange_.version());
     const BytesView entry = BytesView(bytes).subspan(empty_.size() - tags_size(), bytes.size() - empty_.size());
     size_ += static_cast<std::int64_t>(entry.size()) + omitted_bytes;
-    if (size_ > kMaxResponseBytes) return false;
+    if (size_ > max_response_bytes(broker_)) return false;
     encoded_.pieces.push_back(to_vector(entry));
     count_errors(single, exchange_.version(), encoded_.errors);
     return true;
@@ -85,7 +85,7 @@ class ResponseBuilder {
 
   // Sends the response, or the rejection if add() has returned false.
   void respond() {
-    if (size_ > kMaxResponseBytes) return reject_large_response(broker_, exchange_);
+    if (size_ > max_response_bytes(broker_)) return reject_large_response(broker_, exchange_);
     const std::size_t count_size = is_flexible() ? 1 : sizeof(std::int32_t);
     protocol::Encoder head(Response::form(exchange_.version()));
     head.raw(BytesView(empty_).first(empty_.size() - tags_size() - count_size));

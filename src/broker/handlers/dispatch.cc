@@ -40,14 +40,17 @@ void dispatch(const ApiEntry& api, Broker& broker, Exchange exchange) {
   if (api.key != protocol::ProduceRequest::kApiKey) broker.scratch().produce_turns.run(exchange.loop());
   const Handler handler = handler_for(api, broker);
   if (!needs_scan(api, exchange)) return handler(broker, std::move(exchange));
-  const protocol::RequestSize size =
-      protocol::scan_request(api.key, exchange.version(), exchange.body(), api.limits.max_size()).size;
-  if (size.entries > api.limits.max_entries) {
-    return reject_request(broker, exchange, fmt::format("it has more than {} entries", api.limits.max_entries));
+  const std::int64_t divisor = broker.scratch().limit_divisor;
+  const protocol::RequestSize limit{
+      api.limits.max_entries / (api.limits.max_entries >= kMinDividedEntries ? divisor : 1),
+      kMaxRequestTextBytes / divisor};
+  const protocol::RequestSize size = protocol::scan_request(api.key, exchange.version(), exchange.body(), limit).size;
+  if (size.entries > limit.entries) {
+    return reject_request(broker, exchange, fmt::format("it has more than {} entries", limit.entries));
   }
-  if (size.text_bytes > kMaxRequestTextBytes) {
+  if (size.text_bytes > limit.text_bytes) {
     return reject_request(broker, exchange,
-                          fmt::format("its names and values add up to more than {} MiB", kMaxRequestTextBytes / MiB));
+                          fmt::format("its names and values add up to more than {} MiB", limit.text_bytes / MiB));
   }
   if (api.limits.runs_on_loop(size)) return handler(broker, std::move(exchange));
   run_on_worker(broker, std::move(exchange), handler);

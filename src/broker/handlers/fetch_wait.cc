@@ -3,13 +3,16 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
 #include "base/io_pool.h"
 #include "base/mutex.h"
 #include "base/threads/spares.h"
+#include "broker/handlers/fetch_memory.h"
 #include "broker/handlers/fetch_response.h"
+#include "broker/handlers/scratch.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/request_meter.h"
 
@@ -42,12 +45,13 @@ Watched watched(const storage::PartitionLog& log) {
 // arrives. As in Kafka, max_wait_ms does not limit the wait for a disk. Only the waiters run outside the event loop.
 class DelayedFetch final : public DelayedOperation {
  public:
-  DelayedFetch(Broker& broker, Exchange exchange, FetchPlan plan, FetchParams params)
+  DelayedFetch(Broker& broker, Exchange exchange, FetchPlan plan, FetchParams params, MemoryReservation memory)
       : DelayedOperation(broker.delayed_operations(), exchange.peer()),
         broker_(broker),
         exchange_(std::move(exchange)),
         plan_(std::move(plan)),
-        params_(std::move(params)) {
+        params_(std::move(params)),
+        memory_(std::move(memory)) {
     begin_pass(Phase::first_pass);
   }
   ~DelayedFetch() override {
@@ -80,6 +84,7 @@ class DelayedFetch final : public DelayedOperation {
     if (phase_ == Phase::first_pass) {
       if (!continue_pass()) return false;
       if (params_.max_wait_ms <= 0 || (plan_.partitions.empty() && !plan_.has_idle) || is_enough()) return true;
+      if (!reserve_for_waiting()) return true;
       begin_waiting();
     }
     if (phase_ == Phase::waiting) {
@@ -199,7 +204,22 @@ class DelayedFetch final : public DelayedOperation {
     return bytes >= params_.min_bytes;
   }
 
+  // Without that memory the response leaves at once. A pause then keeps the client from polling in a tight loop.
+  bool reserve_for_waiting() {
+    constexpr std::int64_t kMaxPauseMs = 100;
+    if (memory_.bytes().value == 0) return true;
+    std::optional<MemoryReservation> memory = broker_.scratch().fetch_memory->reserve_for_waiting(count());
+    if (!memory) {
+      exchange_.throttle({std::min(params_.max_wait_ms, kMaxPauseMs)});
+      return false;
+    }
+    memory_ = *std::move(memory);
+    return true;
+  }
+
   void begin_waiting() {
+    // A long poll must not hold the memory for requests.
+    exchange_.release_frame();
     phase_ = Phase::waiting;
     waiters_.resize(count());
     for (std::size_t i = 0; i < count(); ++i) watch_since_read(i);
@@ -301,6 +321,7 @@ class DelayedFetch final : public DelayedOperation {
   Exchange exchange_;
   FetchPlan plan_;
   FetchParams params_;
+  MemoryReservation memory_;
   Reused<std::vector<FetchReading>> readings_;  // parallel to plan_.partitions
   Phase phase_ = Phase::first_pass;
   std::size_t next_ = 0;  // the partition that is being read
@@ -319,8 +340,9 @@ class DelayedFetch final : public DelayedOperation {
 
 }  // namespace
 
-void run_fetch(Broker& broker, Exchange exchange, FetchPlan plan, FetchParams params) {
-  make_shared_reused<DelayedFetch>(broker, std::move(exchange), std::move(plan), std::move(params))->start();
+void run_fetch(Broker& broker, Exchange exchange, FetchPlan plan, FetchParams params, MemoryReservation memory) {
+  make_shared_reused<DelayedFetch>(broker, std::move(exchange), std::move(plan), std::move(params), std::move(memory))
+      ->start();
 }
 
 }  // namespace cordwood::broker

@@ -6,10 +6,15 @@
 #include "broker/handlers/fetch_reading.h"
 #include "broker/replication/fetch_session.h"
 
+namespace cordwood {
+class MemoryReservation;
+}
+
 namespace cordwood::broker {
 
 // Responds when min_bytes are available, when a partition makes the response due (FetchReading::is_due()), or after
-// max_wait_ms. Call it on the event loop of the exchange, with a plan that has no error.
-void run_fetch(Broker& broker, Exchange exchange, FetchPlan plan, FetchParams params);
+// max_wait_ms. Call it on the event loop of the exchange, with a plan that has no error. `memory` is from
+// FetchMemory::reserve_for_reading().
+void run_fetch(Broker& broker, Exchange exchange, FetchPlan plan, FetchParams params, MemoryReservation memory);
 
 }  // namespace cordwood::broker

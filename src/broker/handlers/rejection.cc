@@ -238,7 +238,8 @@ void warn_once_a_minute(Broker& broker, const Exchange& exchange, const std::str
 void reject_request(Broker& broker, Exchange& exchange, std::string_view reason) {
   const ApiEntry& api = *find_member_api(exchange.api_key());
   const std::string message =
-      fmt::format("The {} request was rejected because {}. Split it into smaller requests.", api.name, reason);
+      fmt::format("The {} request was rejected because {}. Split it into smaller requests{}.", api.name, reason,
+                  broker.scratch().limit_divisor > 1 ? ", or raise the broker's cordwood.max.memory.bytes" : "");
   rejection_parts::warn_once_a_minute(broker, exchange, message);
   rejection_parts::respond(exchange, protocol::ErrorCode::INVALID_REQUEST, message, rejection_parts::Entry::always);
 }
@@ -247,8 +248,13 @@ void respond_with_error(Exchange& exchange, protocol::ErrorCode code, const std:
   rejection_parts::respond(exchange, code, message, rejection_parts::Entry::if_request_has_one);
 }
 
+std::int64_t max_response_bytes(Broker& broker) {
+  return kMaxResponseBytes / MiB / broker.scratch().limit_divisor * MiB;
+}
+
 void reject_large_response(Broker& broker, Exchange& exchange) {
-  reject_request(broker, exchange, fmt::format("its response would be larger than {} MiB", kMaxResponseBytes / MiB));
+  reject_request(broker, exchange,
+                 fmt::format("its response would be larger than {} MiB", max_response_bytes(broker) / MiB));
 }
 
 }  // namespace cordwood::broker

@@ -19,7 +19,9 @@ void reject_request(Broker& broker, Exchange& exchange, std::string_view reason)
 // and its version must be in member_api_table().
 void respond_with_error(Exchange& exchange, protocol::ErrorCode code, const std::string& message);
 
-// Rejects a request because its response would be larger than kMaxResponseBytes.
+// kMaxResponseBytes, or less if the memory budget is small.
+std::int64_t max_response_bytes(Broker& broker);
+// Rejects a request because its response would be larger than that.
 void reject_large_response(Broker& broker, Exchange& exchange);
 
 }  // namespace cordwood::broker

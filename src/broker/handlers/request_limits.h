@@ -18,6 +18,13 @@ inline constexpr std::int64_t kMaxLoopTextBytes = 1 * MiB;
 // Applies to every response whose size depends on stored data, except Fetch, which has fetch.max.bytes.
 inline constexpr std::int64_t kMaxResponseBytes = 100 * MiB;
 
+// The memory that a request needs while it is handled is a multiple of its size. With a small memory budget, the limits
+// on its text, its response and its entries (from kMinDividedEntries) are therefore divided by this.
+constexpr std::int64_t limit_divisor_for(ByteCount budget) {
+  return budget.value >= 512 * MiB ? 1 : budget.value >= 256 * MiB ? 4 : 16;
+}
+inline constexpr std::int64_t kMinDividedEntries = 100'000;
+
 // A Metadata response with more partitions is built by the request worker.
 inline constexpr std::size_t kMaxLoopMetadataPartitions = 10'000;
 // One Metadata request creates at most this many topics. Clients repeat the request until their topics exist.

@@ -4,7 +4,9 @@
 #include <string>
 
 #include "base/threads/spares.h"
+#include "broker/handlers/fetch_memory.h"
 #include "broker/handlers/rejected_batches.h"
+#include "broker/handlers/request_limits.h"
 
 namespace cordwood::broker {
 namespace {
@@ -19,8 +21,11 @@ std::size_t retained_bytes(const std::vector<Topic>& topics, std::string Topic::
 
 }  // namespace
 
-HandlerScratch::HandlerScratch(IoPool& io_pool)
-    : produce_turns(io_pool), rejected_batches(std::make_unique<RejectedBatches>()) {}
+HandlerScratch::HandlerScratch(IoPool& io_pool, const MemoryBudget& memory)
+    : produce_turns(io_pool),
+      rejected_batches(std::make_unique<RejectedBatches>()),
+      fetch_memory(std::make_unique<FetchMemory>(memory)),
+      limit_divisor(limit_divisor_for(memory.total())) {}
 
 HandlerScratch::~HandlerScratch() = default;
 

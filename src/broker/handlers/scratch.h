@@ -15,8 +15,13 @@
 #include "protocol/messages/produce.h"
 #include "record/validation.h"
 
+namespace cordwood {
+class MemoryBudget;
+}
+
 namespace cordwood::broker {
 
+class FetchMemory;
 class RejectedBatches;
 
 struct ProduceScratch {
@@ -56,11 +61,14 @@ using FetchRequestLease = std::unique_ptr<protocol::FetchRequest, KeepFetchReque
 FetchRequestLease take_fetch_request();
 
 struct HandlerScratch {
-  explicit HandlerScratch(IoPool& io_pool);
+  HandlerScratch(IoPool& io_pool, const MemoryBudget& memory);
   ~HandlerScratch();
 
   ProduceTurns produce_turns;
   std::unique_ptr<RejectedBatches> rejected_batches;
+  std::unique_ptr<FetchMemory> fetch_memory;
+  // The limits on entries, text and responses are divided by this (request_limits.h).
+  const std::int64_t limit_divisor;
   RemoteTopicCreator topic_creator;  // only for a cluster member
   groups::streams::InternalTopicCreator streams_topic_creator;
   RequestWorker worker;

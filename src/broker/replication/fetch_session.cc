@@ -91,6 +91,15 @@ FetchSessionCache::FetchSessionCache(std::size_t slots, Random& random, const Cl
 
 FetchSessionCache::~FetchSessionCache() = default;
 
+void FetchSessionCache::limit_memory(ByteCount bytes) {
+  max_bytes_ = std::min(kMaxCacheBytes, static_cast<std::size_t>(bytes.value));
+}
+
+ByteCount FetchSessionCache::bytes() const {
+  const std::shared_lock lock(mu_);
+  return {static_cast<std::int64_t>(bytes_)};
+}
+
 FetchPlan FetchSessionCache::begin(Request request) {
   FetchPlan plan;
   plan.uses_topic_ids = request.uses_topic_ids;
@@ -203,7 +212,7 @@ bool FetchSessionCache::evict_unused(MonotonicNs now, Removed& removed) {
 }
 
 bool FetchSessionCache::free_bytes(std::size_t bytes, MonotonicNs now, Removed& removed) {
-  while (bytes_ + bytes > kMaxCacheBytes) {
+  while (bytes_ + bytes > max_bytes_) {
     if (!evict_unused(now, removed)) return false;
   }
   return true;

@@ -144,6 +144,11 @@ class FetchSessionCache {
   FetchSessionCache(std::size_t slots, Random& random, const Clock& clock);
   ~FetchSessionCache();
 
+  // Lowers the limit from kMaxCacheBytes. Call it before the first fetch.
+  void limit_memory(ByteCount bytes);
+  ByteCount max_bytes() const { return {static_cast<std::int64_t>(max_bytes_)}; }
+  ByteCount bytes() const;
+
   struct Request {
     std::int32_t session_id = kNoFetchSession;
     std::int32_t epoch = kFinalFetchEpoch;
@@ -208,6 +213,7 @@ class FetchSessionCache {
   void remove_slot(std::int32_t id, Removed& removed);
 
   const std::size_t slots_;
+  std::size_t max_bytes_ = kMaxCacheBytes;
   Random& random_;
   const Clock& clock_;
   mutable ReadMostlyMutex mu_;  // guards everything below

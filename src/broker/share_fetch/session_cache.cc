@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/resources/memory_budget.h"
 #include "broker/broker.h"
 #include "broker/metadata/image.h"
 
@@ -12,11 +13,23 @@ namespace cordwood::broker::share_fetch {
 
 using protocol::ErrorCode;
 
+namespace {
+
+// Existing and unknown partitions each get a sixteenth of the memory for sessions.
+std::size_t max_session_partitions(const Broker& broker) {
+  constexpr std::int64_t kEntryBytes = 40;
+  return std::min(kMaxShareSessionPartitions,
+                  static_cast<std::size_t>(broker.memory().sessions().value / 16 / kEntryBytes));
+}
+
+}  // namespace
+
 SessionCache::SessionCache(const GroupPartitions::Environment& environment, std::size_t max_sessions)
     : environment_(environment),
       max_sessions_(max_sessions),
+      budget_(max_session_partitions(environment.broker)),
       unknown_{.current_image = [&broker = environment.broker] { return broker.image(); },
-               .beyond_allowance = SessionPartitionBudget(kMaxShareSessionPartitions)} {}
+               .beyond_allowance = SessionPartitionBudget(max_session_partitions(environment.broker))} {}
 
 SessionCache::Admission SessionCache::admit(const Request& request, std::vector<SessionPartition>* partitions) {
   if (request.epoch == kInitialShareEpoch) return open(request, partitions);

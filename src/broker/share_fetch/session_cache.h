@@ -98,7 +98,7 @@ class SessionCache : public std::enable_shared_from_this<SessionCache> {
 
   const GroupPartitions::Environment environment_;
   const std::size_t max_sessions_;
-  SessionPartitionBudget budget_{kMaxShareSessionPartitions};
+  SessionPartitionBudget budget_;
   UnknownPartitions unknown_;
 
   mutable Mutex mu_;

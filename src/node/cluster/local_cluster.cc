@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "broker/lifecycle/memory_settings.h"
 #include "node/cluster/cluster_layout.h"
 
 namespace cordwood::node {
@@ -35,8 +36,10 @@ LocalCluster::~LocalCluster() {
   }
 }
 
-Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvironment& environment,
+Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvironment& given_environment,
                                                          broker::Config base, Options options) {
+  storage::LogEnvironment environment = given_environment;
+  if (!environment.memory) environment.memory = TRY(broker::memory_budget_for(base, options.brokers));
   TRY(check_cluster_layout(*environment.fs, base, options.brokers));
   base = with_cluster_defaults(std::move(base), options.brokers);
   const std::optional<InternalLogin> login =
