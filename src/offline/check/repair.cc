@@ -21,6 +21,7 @@
 #include "datadir/rendering.h"
 #include "datadir/session_clock.h"
 #include "offline/check/partition_repair.h"
+#include "offline/check/repair_report.h"
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
 #include "offline/preflight_gate.h"
@@ -36,7 +37,6 @@ namespace {
 
 using cli::Options;
 using cli::Session;
-using storage::segment_file_name;
 
 constexpr cli::OptionSpec kRepairOptions[] = {
     {.name = "accept-loss",
@@ -116,21 +116,6 @@ std::optional<Offset> gapless_from(const DataDirectory& data, const TopicPartiti
   return on_disk->cleaned_to.value_or(Offset{0});
 }
 
-std::string describe_loss(const storage::LostOffsets& lost, const storage::Salvage& salvage) {
-  if (!lost.end) return fmt::format("offsets from {} on are lost", lost.first);
-  const auto is_inside = [&](const storage::SalvagedRun& run) {
-    return run.first_offset >= lost.first && run.first_offset < *lost.end;
-  };
-  const bool gets_batches = std::ranges::any_of(salvage.segments, [&](const storage::SalvagedSegment& segment) {
-    return std::ranges::any_of(segment.runs, is_inside);
-  });
-  const Offset last{lost.end->value - 1};
-  return fmt::format(
-      "{} lost{}",
-      last == lost.first ? fmt::format("offset {} is", last) : fmt::format("offsets {} to {} are", lost.first, last),
-      gets_batches ? "" : ", which leaves a gap in the log");
-}
-
 class Repair {
  public:
   Repair(const Options& options, Session& session) : options_(options), session_(session), fs_(session.files) {}
@@ -165,9 +150,9 @@ class Repair {
     if (output && !is_dry_) TRY(copy_to(*output));
     makes_copy_ = output.has_value();
     for (const Place& place : places_) TRY(mend(place));
-    if (!is_json_) say_in_the_end();
-    if (has_failed_) return 2;
-    return has_lost_ ? 1 : 0;
+    report_.print_summary(totals_);
+    if (report_.has_failed()) return 2;
+    return totals_.has_lost ? 1 : 0;
   }
 
  private:
@@ -305,7 +290,7 @@ class Repair {
     // The metadata log may be in another directory of the member.
     if (place.membership.is_member() && place.membership.image) data.image = place.membership.image;
     replica_checkpoints_ = Checkpoints::read(fs_, place.log_dir);
-    const bool had_lost = std::exchange(has_lost_, false);
+    const bool had_lost = std::exchange(totals_.has_lost, false);
     ByteCount total;
     for (const io::Path& partition : place.partitions)
       total += TRY(size_below(partition, Inside::partition, storage::kLogSuffix));
@@ -313,15 +298,15 @@ class Repair {
     for (const io::Path& partition : place.partitions) {
       if (session_.interrupted) return Error{Errc::closed, "interrupted: the remaining partitions were not checked"};
       const Result<void> mended = mend_partition(place, partition, data, checkpoints, progress);
-      if (!mended) fail(partition, mended.error());
+      if (!mended) report_.fail(partition, mended.error());
     }
     progress.clear();
     for (auto& [name, state] : checkpoints) TRY(mend_checkpoint(place, name, state));
-    if (has_lost_ && is_log_dir && place.membership.is_member()) TRY(note_loss_in_cluster(place));
-    has_lost_ = has_lost_ || had_lost;
+    if (totals_.has_lost && is_log_dir && place.membership.is_member()) TRY(note_loss_in_cluster(place));
+    totals_.has_lost = totals_.has_lost || had_lost;
     if (quarantine_root_) {
       const auto report = TRY(fs_.open(io::join(*quarantine_root_, kReport), io::OpenMode::truncate));
-      TRY(report->write_at(FilePosition{0}, as_bytes(report_)));
+      TRY(report->write_at(FilePosition{0}, as_bytes(report_.json_lines())));
       TRY(report->sync());
       TRY(fs_.sync_directory(*quarantine_root_));
     }
@@ -353,7 +338,7 @@ class Repair {
     const auto meta = storage::read_meta_properties(fs_, log_dir);
     if (meta || meta.error().code == Errc::unsupported) return {};
     if (meta.error().code != Errc::corrupt) return meta.error();
-    fail(log_dir, Error{Errc::corrupt, fmt::format("{}: the broker will not start, and repair cannot recover the ids "
+    report_.fail(log_dir, Error{Errc::corrupt, fmt::format("{}: the broker will not start, and repair cannot recover the ids "
                                                    "in this file. Recreate it with `cordwood storage format`, using "
                                                    "the broker's cluster id and node id",
                                                    meta.error().what)});
@@ -372,7 +357,7 @@ class Repair {
         return end == log_ends_.end() ? place.is_whole && !place.membership.is_member() : entry.second > end->second;
       });
       const std::string why = state.mistake;
-      tell(place.log_dir,
+      report_.add(place.log_dir,
            fmt::format("{}: {}: rewritten with {} that could be read", name, why,
                        counted(static_cast<std::int64_t>(state.offsets.size()), "entry", "entries")),
            [&](JsonLine& line) {
@@ -381,7 +366,7 @@ class Repair {
                  .text("why", why)
                  .number("entries", static_cast<std::int64_t>(state.offsets.size()));
            });
-      ++mended_checkpoints_;
+      ++totals_.repaired_checkpoints;
       state.is_changed = true;
     }
     if (!state.is_changed || is_dry_) return {};
@@ -415,15 +400,15 @@ class Repair {
                                storage::ReplicaHealth health) {
     health.add(faults);
     if (health.is_intact() && !plan.salvage.changes_logs() && !plan.loses_something()) return false;
-    report_findings(plan);
-    ++left_to_broker_;
+    report_.add_findings(plan);
+    ++totals_.left_to_broker;
     if (health.is_intact()) {
-      tell(plan.directory, "no committed record is known to be missing; the broker recovers the log at its next start",
+      report_.add(plan.directory, "no committed record is known to be missing; the broker recovers the log at its next start",
            [](JsonLine& line) { line.text("action", "skip"); });
       return true;
     }
     if (!is_dry_ && !faults.is_intact()) TRY(storage::add_replica_faults(fs_, plan.directory, faults));
-    tell(plan.directory,
+    report_.add(plan.directory,
          fmt::format("{} in {}: {}. No record is changed. At its next start the broker will copy the missing records "
                      "from the other replicas",
                      is_dry_ ? "would be recorded" : "recorded", storage::kReplicaHealthFile, describe_health(health)),
@@ -432,7 +417,7 @@ class Repair {
                .raw("suspect_offsets", fmt::format("[{}]", fmt::join(health.suspect_offsets, ",")));
            line.boolean("short", health.is_short).number("committed_end", health.committed_end.value);
          });
-    has_marked_ = true;
+    totals_.has_marked = true;
     return true;
   }
 
@@ -441,10 +426,10 @@ class Repair {
     const Offset log_end = log_ends_.at(plan.partition);
     const auto add_json = [&](JsonLine& line) { line.text("action", "accept").number("sparse_below", log_end.value); };
     if (place.membership.has_other_replicas(plan.partition)) {
-      tell(plan.directory, "the loss is accepted. The broker still copies any of these records that another replica has", add_json);
+      report_.add(plan.directory, "the loss is accepted. The broker still copies any of these records that another replica has", add_json);
       health = with_accepted_loss(std::move(health), plan.salvage);
     } else {
-      tell(plan.directory, fmt::format("{}: gaps below offset {} are accepted", storage::kReplicaHealthFile, log_end), add_json);
+      report_.add(plan.directory, fmt::format("{}: gaps below offset {} are accepted", storage::kReplicaHealthFile, log_end), add_json);
       health = {.sparse_below = log_end};
     }
     return is_dry_ ? Result<void>() : storage::write_replica_health(fs_, plan.directory, health);
@@ -476,7 +461,7 @@ class Repair {
     if (place.membership.is_member()) health = TRY(storage::read_replica_health(fs_, directory));
     if (context.gapless_from) context.gapless_from = std::max(*context.gapless_from, health.sparse_below);
     const PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
-    ++looked_at_;
+    ++totals_.checked_partitions;
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
     if (place.membership.has_other_replicas(partition)) {
       const storage::ReplicaHealth faults =
@@ -499,12 +484,12 @@ class Repair {
     }
     if (!plan.is_needed() || TRY(was_only_killed(place, plan))) {
       if (health.is_intact() || !options_.has("accept-loss")) return {};
-      has_lost_ = has_lost_ || !health.suspect_offsets.empty() || health.committed_end > plan.check.log_end;
-      ++mended_;
+      totals_.has_lost = totals_.has_lost || !health.suspect_offsets.empty() || health.committed_end > plan.check.log_end;
+      ++totals_.repaired_partitions;
       return record_accepted_loss(place, plan, health);
     }
     progress.clear();
-    report_findings(plan);
+    report_.add_findings(plan);
     if (partition.topic == kClusterMetadata && place.membership.is_member()) {
       return Error{Errc::unsupported,
                    "the metadata log cannot be repaired. It is only a copy, which the broker fetches "
@@ -516,8 +501,8 @@ class Repair {
                    "a backup, or move it away. The broker then adopts all partitions, but topic settings, ACLs and "
                    "users are lost"};
     }
-    tell_plan(plan);
-    has_lost_ = has_lost_ || plan.loses_something();
+    report_.add_plan(plan);
+    totals_.has_lost = totals_.has_lost || plan.loses_something();
     if (!is_dry_) {
       const Result<void> mended = carry_out_plan(place, plan, data, checkpoints);
       if (!mended)
@@ -525,7 +510,7 @@ class Repair {
                      mended.error().message() +
                          "; the partition was not repaired. Its data is still in place or in the quarantine directory"};
     }
-    ++mended_;
+    ++totals_.repaired_partitions;
     if (place.membership.is_member() && (plan.loses_something() || !health.is_intact()))
       TRY(record_accepted_loss(place, plan, health));
     // None of them may tell of offsets that the log has not any more.
@@ -571,7 +556,7 @@ class Repair {
     if (at == state.offsets.end() || at->second <= plan.salvage.log_end) return;
     at->second = plan.salvage.log_end;
     state.is_changed = true;
-    tell(plan.directory, fmt::format("{}: lowered to the log end offset {}", name, plan.salvage.log_end),
+    report_.add(plan.directory, fmt::format("{}: lowered to the log end offset {}", name, plan.salvage.log_end),
          [&](JsonLine& line) {
            line.text("action", "write").text("file", name).number("offset", plan.salvage.log_end.value);
          });
@@ -597,139 +582,10 @@ class Repair {
     log_ends_[plan.partition] = repaired.log_end;
     for (const storage::CheckFinding& finding : repaired.check.findings) {
       if (finding.weight != storage::CheckFinding::Weight::damage) continue;
-      fail(directory, Error{Errc::corrupt, fmt::format("still corrupt: {}", storage::describe(finding))});
+      report_.fail(directory, Error{Errc::corrupt, fmt::format("still corrupt: {}", storage::describe(finding))});
     }
-    tell(directory,
-         fmt::format("repaired: log start {}, log end {}, {} in {}, {}", repaired.log_start, repaired.log_end,
-                     counted(repaired.check.records, "record"), counted(repaired.check.batches, "batch", "batches"),
-                     counted(repaired.check.segments, "segment")),
-         [&](JsonLine& line) {
-           line.text("action", "mended")
-               .number("log_start", repaired.log_start.value)
-               .number("log_end", repaired.log_end.value);
-           line.number("records", repaired.check.records)
-               .number("batches", repaired.check.batches)
-               .number("segments", repaired.check.segments);
-         });
+    report_.add_result(directory, repaired);
     return {};
-  }
-
-  void report_findings(const PartitionRepair& plan) {
-    const io::Path& directory = plan.directory;
-    for (const storage::CheckFinding& finding : plan.check.findings) {
-      if (finding.weight != storage::CheckFinding::Weight::damage) continue;
-      tell(directory, storage::describe(finding, storage::Describe::finding), [&](JsonLine& line) {
-        line.text("action", "found")
-            .text("file", finding.file)
-            .text("finding", storage::to_string(finding.finding))
-            .text("why", finding.why);
-      });
-    }
-  }
-
-  void tell_plan(const PartitionRepair& plan) {
-    const io::Path& directory = plan.directory;
-    if (!plan.half_done.empty()) {
-      tell(directory,
-           fmt::format("completing an interrupted compaction ({})",
-                       counted(static_cast<std::int64_t>(plan.half_done.size()), "file")),
-           [&](JsonLine& line) {
-             line.text("action", "complete").number("files", static_cast<std::int64_t>(plan.half_done.size()));
-           });
-    }
-    for (const storage::LeftOut& out : plan.salvage.left_out) {
-      const std::string file = segment_file_name(out.file, storage::kLogSuffix);
-      const std::string what = out.batches == 0 ? std::string("they cannot be read")
-                                                : fmt::format(
-                                                      "{} intact batches with offsets between {} and {} do not fit "
-                                                      "into the log's offset order",
-                                                      out.batches, *out.first_offset, *out.last_offset);
-      tell(directory, fmt::format("{}: bytes {} to {} are dropped: {}", file, out.start, out.end, what),
-           [&](JsonLine& line) {
-             line.text("action", "leave-out")
-                 .text("file", file)
-                 .number("position", out.start.value)
-                 .number("bytes", (out.end - out.start).value)
-                 .number("batches", out.batches);
-           });
-    }
-    for (const storage::LostOffsets& lost : plan.salvage.lost) {
-      tell(directory, describe_loss(lost, plan.salvage), [&](JsonLine& line) {
-        line.text("action", "lose").number("first_offset", lost.first.value);
-        line.optional("end_offset", lost.end ? std::optional(lost.end->value) : std::nullopt);
-      });
-    }
-    for (const storage::SalvagedSegment& segment : plan.salvage.segments) {
-      if (!segment.is_as_it_was) tell_segment(plan, segment);
-    }
-    for (const std::string& name : plan.set_aside) {
-      const bool again = std::ranges::binary_search(plan.made_anew, name);
-      tell(directory, fmt::format("{}: {}", name, again ? "rebuilt" : "deleted"),
-           [&](JsonLine& line) { line.text("action", again ? "make-anew" : "remove").text("file", name); });
-    }
-    for (const std::string& name : plan.made_anew) {
-      if (std::ranges::binary_search(plan.set_aside, name)) continue;
-      tell(directory, fmt::format("{}: created", name),
-           [&](JsonLine& line) { line.text("action", "make").text("file", name); });
-    }
-  }
-
-  void tell_segment(const PartitionRepair& plan, const storage::SalvagedSegment& segment) {
-    const std::string file = segment_file_name(segment.base, storage::kLogSuffix);
-    std::string text = fmt::format("{}: rewritten with {} bytes", file, segment.size());
-    std::string runs = "[";
-    for (const storage::SalvagedRun& run : segment.runs) {
-      if (run.added) continue;
-      const std::string source = segment_file_name(run.file, storage::kLogSuffix);
-      text += fmt::format("; keeps bytes {} to {}{} (offsets {} to {}, {})", run.start, run.end,
-                          run.file == segment.base ? "" : " of " + source, run.first_offset, run.last_offset,
-                          counted(run.batches, "batch", "batches"));
-      if (run.is_corrected) text += " with a corrected base offset";
-      if (runs.size() > 1) runs += ',';
-      JsonLine line(runs);
-      line.text("file", source)
-          .number("position", run.start.value)
-          .number("bytes", (run.end - run.start).value)
-          .number("first_offset", run.first_offset.value);
-      line.number("last_offset", run.last_offset.value).number("batches", run.batches).number("records", run.records);
-      if (run.is_corrected) line.boolean("offset_corrected", true);
-      line.end_inner();
-    }
-    runs += ']';
-    tell(plan.directory, text, [&](JsonLine& line) {
-      line.text("action", "write").text("file", file).number("bytes", segment.size().value).raw("from", runs);
-    });
-    for (const storage::SalvagedRun& run : segment.runs) {
-      if (run.added) report_added(plan.directory, file, run.first_offset, *run.added);
-    }
-  }
-
-  void report_added(const io::Path& directory, const std::string& file, Offset offset,
-                    const storage::AddedBatch& batch) {
-    using Kind = storage::AddedBatch::Kind;
-    std::string_view kind = "empty";
-    std::string what = "an empty batch, which marks the end of the lost offsets for consumers and for `verify`";
-    if (batch.kind == Kind::abort_marker) {
-      kind = "abort";
-      what = fmt::format("the lost ABORT marker of producer {}, from the transaction index", batch.producer_id);
-    } else if (batch.kind == Kind::commit_marker) {
-      kind = "commit";
-      what = fmt::format(
-          "a COMMIT marker for producer {}, whose transaction ended and is not in the transaction index. "
-          "If this segment's .txnindex was deleted, the transaction may have been aborted",
-          batch.producer_id);
-    } else if (batch.kind == Kind::assumed_abort_marker) {
-      kind = "assumed-abort";
-      what = fmt::format(
-          "an ABORT marker for producer {}. Its marker is lost and the transaction index is corrupt or "
-          "missing, so the transaction may have been committed: read its records with "
-          "isolation.level=read_uncommitted before compaction removes them",
-          batch.producer_id);
-    }
-    tell(directory, fmt::format("{}: offset {} is filled with {}", file, offset, what), [&](JsonLine& line) {
-      line.text("action", "add").text("file", file).number("offset", offset.value).text("batch", kind);
-      if (batch.kind != Kind::empty_batch) line.number("producer_id", batch.producer_id);
-    });
   }
 
   // --- quarantine ---
@@ -748,61 +604,15 @@ class Repair {
       }
       TRY(create_directory_like(fs_, log_dir, *quarantine_root_));
       TRY(fs_.sync_directory(all));
-      tell(place.log_dir, fmt::format("the original files are saved in {}", *quarantine_root_),
+      report_.add(place.log_dir, fmt::format("the original files are saved in {}", *quarantine_root_),
            [&](JsonLine& line) { line.text("action", "quarantine").text("path", *quarantine_root_); });
     }
     return std::optional(below.empty() ? *quarantine_root_ : io::join(*quarantine_root_, below));
   }
 
-  // --- telling ---
-
-  void tell(const io::Path& directory, std::string_view text, const std::function<void(JsonLine&)>& fields) {
-    std::string json;
-    JsonLine line(json);
-    line.text("directory", directory);
-    fields(line);
-    line.text("says", text);
-    line.end();
-    report_ += json;
-    if (is_json_) {
-      session_.out.write(json);
-    } else {
-      session_.out.print("{}: {}\n", directory, text);
-    }
-  }
-
-  void fail(const io::Path& place, const Error& error) {
-    has_failed_ = true;
-    session_.err.print("cordwood repair: {}: {}\n", place, error.message());
-  }
-
-  void say_in_the_end() {
-    std::string text = counted(looked_at_, "partition") + ": ";
-    if (mended_ + mended_checkpoints_ == 0) {
-      text += has_failed_ || left_to_broker_ > 0 ? "nothing was repaired" : "no corruption found";
-    } else {
-      std::string what = mended_ > 0 ? fmt::format("{}", mended_) : std::string();
-      if (mended_checkpoints_ > 0)
-        what += (what.empty() ? "" : " and ") + counted(mended_checkpoints_, "checkpoint file");
-      text += fmt::format("{} {}; {}", what, is_dry_ ? "would be repaired" : "repaired",
-                          has_lost_ ? "unreadable data is lost (see above)" : "no data is lost");
-    }
-    if (left_to_broker_ > 0)
-      text += fmt::format("; {} left to the broker", counted(left_to_broker_, "replica is", "replicas are"));
-    if (has_failed_) text += "; some problems remain (see the errors)";
-    session_.out.print("{}\n", text);
-    if (has_marked_) {
-      session_.err.print(
-          "cordwood repair: start the broker. If it then reports that no replica has the records, stop it "
-          "and run `cordwood repair --accept-loss`\n");
-    }
-    if (is_dry_) session_.err.print("cordwood repair: nothing was changed (--dry-run)\n");
-  }
-
   const Options& options_;
   Session& session_;
   io::FileSystem& fs_;
-  const bool is_json_ = options_.has("json");
   const bool is_dry_ = options_.has("dry-run");
   bool makes_copy_ = false;
   std::optional<std::string> config_;
@@ -810,15 +620,9 @@ class Repair {
   std::vector<Place> places_;
   std::optional<io::Path> quarantine_root_;  // of the place that is being mended
   std::map<TopicPartition, Offset> log_ends_;
-  std::string report_;
-  std::int64_t looked_at_ = 0;
-  std::int64_t mended_ = 0;  // partitions
-  std::int64_t mended_checkpoints_ = 0;
-  std::int64_t left_to_broker_ = 0;  // partitions
+  RepairReport report_{session_, options_.has("json") ? RepairReport::Format::json : RepairReport::Format::text};
+  RepairTotals totals_{.is_dry_run = is_dry_};
   Checkpoints replica_checkpoints_;  // of the place that is being mended, as they were found
-  bool has_marked_ = false;
-  bool has_lost_ = false;
-  bool has_failed_ = false;
 };
 
 Result<int> repair(const Options& options, Session& session) {
