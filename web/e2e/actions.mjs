@@ -49,6 +49,16 @@ for (const { shape, options } of kIsLong ? shapes : shapes.slice(0, 1)) {
     await soon('and it is read from its offset', async () =>
       (await page.locator('li.record').first().innerText()).includes('the page'),
     );
+    await soon('with a time that names its zone', async () =>
+      /\dT\d\d:\d\d:\d\d\.\d{3}(Z|[+-]\d\d:\d\d)/.test(await page.locator('li.record').first().innerText()),
+    );
+    // insertText() obeys maxlength, as a paste does.
+    await opened(page, '/topics/playground', 'Produce a record…');
+    await dialog(page).getByRole('button', { name: 'Add a header' }).click();
+    const long = dialog(page).getByLabel('Header value');
+    await long.focus();
+    await page.keyboard.insertText('x'.repeat(10_001));
+    await soon('long text is not cut', async () => (await long.inputValue()).length === 10_001);
     // A tombstone needs a key.
     await opened(page, '/topics/playground', 'Produce a record…');
     await dialog(page).getByLabel('tombstone').check();

@@ -3,7 +3,7 @@
   import { onMount } from 'svelte';
   import { subject } from '../lib/about.svelte';
   import { live } from '../lib/live.svelte';
-  import { duration, timeToSeconds } from '../lib/format';
+  import { duration, time } from '../lib/format';
   import Note from './common/Note.svelte';
 
   let now = $state(Date.now());
@@ -16,9 +16,7 @@
     };
   });
 
-  const since = $derived(
-    live.lastMs === null ? '' : ` The numbers were last updated at ${timeToSeconds(live.lastMs)}.`,
-  );
+  const since = $derived(live.lastMs === null ? '' : ` The numbers were last updated at ${time(live.lastMs)}.`);
 </script>
 
 <div class="place" role="status">

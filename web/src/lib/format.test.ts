@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import * as format from './format';
 
 describe('format', () => {
@@ -67,6 +67,18 @@ describe('format', () => {
     expect(format.parseTime('2023-13-14')).toBeNull();
     expect(format.parseTime('yesterday')).toBeNull();
     expect(format.parseTime('')).toBeNull();
+  });
+  it.each([
+    [0, '2023-11-14T22:13:20.123Z'],
+    [-60, '2023-11-14T23:13:20.123+01:00'],
+    [-345, '2023-11-15T03:58:20.123+05:45'],
+    [210, '2023-11-14T18:43:20.123-03:30'],
+  ])('a time carries its zone, %i minutes west of UTC', (west, text) => {
+    const zone = vi.spyOn(Date.prototype, 'getTimezoneOffset').mockReturnValue(west);
+    const shown = format.time(1700000000123);
+    zone.mockRestore();
+    expect(shown).toBe(text);
+    expect(format.parseTime(shown)).toBe(1700000000123);
   });
   it('what time gives, parseTime takes', () => {
     const now = 1700000000123;

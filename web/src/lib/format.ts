@@ -24,6 +24,15 @@ export function parseOffset(text: string): Long | null {
   return value <= 9223372036854775807n ? value.toString() : null;
 }
 
+/** Returns a sentence if `text` is a number that looks like seconds or a date, and so would land in the wrong year. */
+export function doubtfulTime(text: string): string | null {
+  const digits = text.trim();
+  const date = /^(199\d|20\d\d)(0[1-9]|1[0-2])([0-2]\d|3[01])(\d{4}|\d{6})?$/.exec(digits);
+  if (date !== null) return `“${digits}” looks like a date. Enter it as ${date[1]}-${date[2]}-${date[3]}.`;
+  if (/^[1-9]\d{8,9}$/.test(digits)) return `“${digits}” looks like seconds. Enter ${digits}000 for milliseconds.`;
+  return null;
+}
+
 /** What a person typed as a time: milliseconds since 1970, or a date and time, local unless it names a zone. */
 export function parseTime(text: string): number | null {
   const trimmed = text.trim();
@@ -97,21 +106,18 @@ export const plural = (value: number | Long | bigint, one: string, many = `${one
 
 const two = (value: number): string => String(value).padStart(2, '0');
 
-/** "2026-11-30 22:43:17.123" in the zone of whoever reads. */
+/** "2026-11-30T23:43:17.123+01:00" in the reader's zone. Kafka's --to-datetime needs the T and the milliseconds. */
 export function time(ms: number | null | undefined): string {
   if (ms === null || ms === undefined) return kUnknown;
   // What Kafka writes for none, and what records of the oldest format have.
   if (ms === -1) return 'no timestamp';
-  const date = new Date(ms);
-  if (Number.isNaN(date.getTime())) return `${ms} ms`;
-  return (
-    `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ` +
-    `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}.${String(date.getMilliseconds()).padStart(3, '0')}`
-  );
+  const east = -Math.round(new Date(ms).getTimezoneOffset());
+  const local = new Date(ms + east * 60_000);
+  if (Number.isNaN(local.getTime())) return `${ms} ms`;
+  const minutes = Math.abs(east);
+  const zone = east === 0 ? 'Z' : `${east < 0 ? '-' : '+'}${two(Math.floor(minutes / 60))}:${two(minutes % 60)}`;
+  return local.toISOString().replace('Z', zone);
 }
-
-/** The same without the milliseconds. */
-export const timeToSeconds = (ms: number | null | undefined): string => time(ms).replace(/\.\d{3}$/, '');
 
 /** "2026-11-30T22:43:17.123Z", for tips beside the local time. */
 export function utc(ms: number): string {

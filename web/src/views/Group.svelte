@@ -3,7 +3,7 @@
   import { clock, subject } from '../lib/about.svelte';
   import { lagBound } from '../lib/cluster';
   import { every } from '../lib/every.svelte';
-  import { ago, count, duration, offset, plural, time, timeToSeconds } from '../lib/format';
+  import { ago, count, duration, offset, plural, time } from '../lib/format';
   import type { Kind } from '../lib/grammar';
   import { loader } from '../lib/loader.svelte';
   import { setQuery, withQuery } from '../lib/navigation.svelte';
@@ -316,7 +316,7 @@
             <dt><code>none</code></dt>
             <dd>{selected.none}</dd>
             {#if selected.overtaken_at_ms !== null}<dt>next record deleted</dt>
-              <dd>{timeToSeconds(selected.overtaken_at_ms)}, {ago(selected.overtaken_at_ms, clock.now)}</dd>{/if}
+              <dd>{time(selected.overtaken_at_ms)}, {ago(selected.overtaken_at_ms, clock.now)}</dd>{/if}
             <dt>committed</dt>
             <dd>{time(selected.committed_ms)}{selected.metadata === '' ? '' : `, metadata “${selected.metadata}”`}</dd>
             <dt>member</dt>

@@ -3,7 +3,7 @@
   import { subject } from '../lib/about.svelte';
   import * as api from '../lib/api';
   import { every } from '../lib/every.svelte';
-  import { count, duration, plural, timeToSeconds } from '../lib/format';
+  import { count, duration, plural, time } from '../lib/format';
   import { loader } from '../lib/loader.svelte';
   import From from '../components/common/From.svelte';
   import Problem from '../components/common/Problem.svelte';
@@ -23,7 +23,7 @@
     { name: 'timeout', text: duration(row.timeout_ms), from: 'the producer’s transaction.timeout.ms' },
     { name: 'producer id', text: row.producer_id, from: 'InitProducerId' },
     { name: 'epoch', text: count(row.producer_epoch), from: 'producers with an older epoch are fenced' },
-    { name: 'updated', text: timeToSeconds(row.updated_ms), from: 'the time of the last state change' },
+    { name: 'updated', text: time(row.updated_ms), from: 'the time of the last state change' },
     ...(row.coordinator === null
       ? []
       : [

@@ -1,7 +1,7 @@
 <!-- Produces one record, as a client does; says beforehand which partition the key chooses. -->
 <script lang="ts">
   import * as api from '../../lib/api';
-  import { count, plural } from '../../lib/format';
+  import { count, exactBytes, plural } from '../../lib/format';
   import { murmur2, partitionOfKey } from '../../lib/murmur2';
   import { href } from '../../lib/router';
   import Dialog from '../common/Dialog.svelte';
@@ -15,6 +15,9 @@
     onclose,
     ondone,
   }: { topic: string; partitions: number; partition?: number; onclose: () => void; ondone: () => void } = $props();
+
+  // The inspector's limit for the body of a request.
+  const kMaxBodyBytes = 2 << 20;
 
   let key = $state('');
   let hasKey = $state(true);
@@ -32,15 +35,29 @@
     const positive = hash & 0x7fffffff;
     return `The key’s murmur2 hash is ${count(hash)}${hash < 0 ? `, or ${count(positive)} without the sign bit` : ''}. With ${plural(partitions, 'partition')}, that selects partition ${partitionOfKey(key, partitions)}.`;
   });
-  const ready = $derived(!(tombstone && (!hasKey || key === '')));
+  const body: api.ProduceBody = $derived({
+    partition: partition === '' ? null : Number(partition),
+    key: hasKey && key !== '' ? key : null,
+    value: tombstone ? null : value,
+    headers: headers.filter((header) => header.key !== ''),
+  });
+  const problem = $derived.by(() => {
+    if (tombstone && body.key === null) return 'A tombstone needs a key.';
+    if (headers.some((header) => header.key === '' && header.value !== '')) return 'A header needs a key.';
+    const size = new TextEncoder().encode(JSON.stringify(body)).length;
+    if (size <= kMaxBodyBytes) return null;
+    return `The record is too large: its request has ${exactBytes(size)}, and the limit is ${exactBytes(kMaxBodyBytes)}.`;
+  });
+  let rejectedPaste = $state(false);
+
+  // A browser silently drops or replaces the line breaks of text that is pasted into a one-line field.
+  function guardPaste(event: ClipboardEvent): void {
+    rejectedPaste = /[\r\n]/.test((event.clipboardData?.getData('text') ?? '').replace(/[\r\n]+$/, ''));
+    if (rejectedPaste) event.preventDefault();
+  }
 
   async function submit(): Promise<void> {
-    const body: api.ProduceBody = {
-      partition: partition === '' ? null : Number(partition),
-      key: hasKey && key !== '' ? key : null,
-      value: tombstone ? null : value,
-      headers: headers.filter((header) => header.key !== ''),
-    };
+    rejectedPaste = false;
     if (await doing.run(() => api.produce({ topic }, body))) ondone();
   }
 </script>
@@ -49,22 +66,26 @@
   title="Produce a record to {topic}"
   action="Produce"
   busy={doing.busy}
-  {ready}
+  ready={problem === null}
   onsubmit={() => void submit()}
   {onclose}
 >
   <div class="pair">
     <label class="grow"
-      >Key <input bind:value={key} disabled={!hasKey} maxlength="10000" autocomplete="off" spellcheck="false" /></label
+      >Key <input
+        bind:value={key}
+        disabled={!hasKey}
+        onpaste={guardPaste}
+        autocomplete="off"
+        spellcheck="false"
+      /></label
     >
     <label class="check"
       ><input type="checkbox" checked={!hasKey} onchange={(event) => (hasKey = !event.currentTarget.checked)} /> no key</label
     >
   </div>
   <div class="pair">
-    <label class="grow"
-      >Value <textarea rows="4" bind:value disabled={tombstone} maxlength="500000" spellcheck="false"></textarea></label
-    >
+    <label class="grow">Value <textarea rows="4" bind:value disabled={tombstone} spellcheck="false"></textarea></label>
     <label class="check"><input type="checkbox" bind:checked={tombstone} /> tombstone</label>
   </div>
   <label>
@@ -76,14 +97,15 @@
   </label>
   {#each headers as header, at (at)}
     <div class="pair">
-      <label class="grow">Header key <input bind:value={header.key} maxlength="1000" /></label>
-      <label class="grow">Header value <input bind:value={header.value} maxlength="10000" /></label>
+      <label class="grow">Header key <input bind:value={header.key} onpaste={guardPaste} /></label>
+      <label class="grow">Header value <input bind:value={header.value} onpaste={guardPaste} /></label>
     </div>
   {/each}
   {#if headers.length < 10}
     <p><button type="button" onclick={() => headers.push({ key: '', value: '' })}>Add a header</button></p>
   {/if}
-  <p class="quiet">{ready ? says : 'A tombstone needs a key.'}</p>
+  {#if rejectedPaste}<p role="alert">Nothing was pasted, because only the value can have line breaks here.</p>{/if}
+  <p class="quiet">{problem ?? says}</p>
   {#snippet result()}
     <Outcome {doing} />
     {#if doing.done?.partition !== null && doing.done?.partition !== undefined && doing.done.offset !== null}

@@ -50,7 +50,7 @@
     },
     { id: 'hex', label: 'bytes', width: kind === 'time' ? '210px' : '160px', wide: true },
     ...(kind === 'time'
-      ? [{ id: 'time', label: 'timestamp', width: '190px', from: 'The first 8 bytes: the largest timestamp so far.' }]
+      ? [{ id: 'time', label: 'timestamp', width: '245px', from: 'The first 8 bytes: the largest timestamp so far.' }]
       : []),
     {
       id: 'offset',

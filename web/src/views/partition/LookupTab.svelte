@@ -6,7 +6,7 @@
   import Sentence from '../../components/common/Sentence.svelte';
   import LookupDrawing from '../../draw/LookupDrawing.svelte';
   import * as api from '../../lib/api';
-  import { count, exactBytes, offset, parseOffset, parseTime, time } from '../../lib/format';
+  import { count, doubtfulTime, exactBytes, offset, parseOffset, parseTime, time } from '../../lib/format';
   import { loader } from '../../lib/loader.svelte';
   import { setQuery } from '../../lib/navigation.svelte';
   import { href, type Query } from '../../lib/router';
@@ -63,7 +63,8 @@
     } else {
       const value = parseTime(typedTime);
       if (value === null) bad = 'Enter the time as milliseconds since 1970, or as a date such as 2026-11-30 14:05.';
-      else setQuery({ time: value, offset: null }, { replace: false });
+      else bad = doubtfulTime(typedTime);
+      if (bad === null) setQuery({ time: value, offset: null }, { replace: false });
     }
   }
 </script>
@@ -87,7 +88,7 @@
     {:else}
       <input
         aria-label="Time"
-        size="24"
+        size="29"
         autocomplete="off"
         placeholder="2026-11-30 14:05:00"
         bind:value={typedTime}

@@ -30,7 +30,7 @@
 
 <form role="search" aria-label="Record filters" onsubmit={submit} autocomplete="off" spellcheck="false">
   <label class="text">Text <input bind:value={fields.text} placeholder="in key, value or headers" /></label>
-  <label>Key <input bind:value={fields.key} placeholder="exact match" maxlength="2000" /></label>
+  <label>Key <input bind:value={fields.key} placeholder="exact match" /></label>
   <label class="short">Partition <input bind:value={fields.partition} placeholder="all" inputmode="numeric" /></label>
   {#if kind === 'search'}
     <label>From <input bind:value={fields.from} placeholder="15m or 2026-01-31" /></label>

@@ -16,6 +16,9 @@ it('reads ages and dates', () => {
 });
 
 it('says which field is invalid', () => {
+  expect(filtersOf({ from: '1700000000' }, kNow)).toContain('Enter 1700000000000');
+  expect(filtersOf({ until: '20261230' }, kNow)).toContain('Enter it as 2026-12-30');
+  expect(filtersOf({ from: '1700000000000' }, kNow)).toEqual({ from_ms: 1700000000000 });
   expect(filtersOf({ from: 'soon' }, kNow)).toContain('“soon” is not a time');
   expect(filtersOf({ partition: '-1' }, kNow)).toContain('partition');
   expect(filtersOf({ from: '1m', until: '2m' }, kNow)).toContain('later');

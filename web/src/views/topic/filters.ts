@@ -1,6 +1,6 @@
 // The filters of a search or a follow. They are kept in the address, so that a search can be bookmarked and shared.
 import type { SearchQuery } from '../../lib/api';
-import { parseTime } from '../../lib/format';
+import { doubtfulTime, parseTime } from '../../lib/format';
 import type { Query } from '../../lib/router';
 
 export type Filters = Omit<SearchQuery, 'topic' | 'cursor' | 'limit'>;
@@ -30,6 +30,8 @@ export function filtersOf(query: Query, nowMs: number): Filters | string {
     ['end_ms', until],
   ] as const) {
     if (typed.trim() === '') continue;
+    const doubt = doubtfulTime(typed);
+    if (doubt !== null) return doubt;
     const ms = parseTimeOrAge(typed, nowMs);
     if (ms === null) return `“${typed}” is not a time. Enter a date such as 2026-01-31 14:30, or an age such as 15m.`;
     filters[name] = ms;
