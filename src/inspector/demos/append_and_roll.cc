@@ -44,8 +44,9 @@ Result<api::Demo> append_and_roll() {
 
   TRY(append_example(stage, *log, 3, 6));
   TRY(stage.show("Nearly full", "append 3 records",
-                 fmt::format("The newest segment is called the active segment. It holds {} bytes, and segment.bytes "
-                             "allows {}. The broker only appends to the end of it and never changes a record in place.",
+                 fmt::format("The newest segment is called the active segment. It holds {} bytes, and "
+                             "internal.segment.bytes allows {}. The broker only appends to the end of it and never "
+                             "changes a record in place.",
                              active().size, config.segment_bytes)));
 
   TRY(append_example(stage, *log, 6, 7));
@@ -91,7 +92,7 @@ Result<api::Demo> append_and_roll() {
   TRY(stage.append(*log, one_order(log->log_end_offset(), 300)));
   TRY(stage.show(
       "Room to spare", "append 1 record",
-      fmt::format("The active segment holds {} bytes, well below segment.bytes. Size alone would not roll it yet.",
+      fmt::format("The active segment holds {} bytes, well below the limit. Size alone would not roll it yet.",
                   active().size)));
 
   stage.wait({40'000});

@@ -130,8 +130,9 @@ Result<api::Demo> compaction() {
   const storage::LogConfig& config = options.config;
   stage.demo().settings = {
       setting("cleanup.policy", std::string("compact"), "Keeps the latest record for each key, however old it is."),
-      setting("segment.bytes", config.segment_bytes.value,
-              "The broker starts a new segment when a batch would make the active segment larger than this."),
+      setting("internal.segment.bytes", config.segment_bytes.value,
+              "The broker starts a new segment when a batch would make the active segment larger than this. "
+              "Real topics use segment.bytes, which must be at least 1 MiB."),
       setting("min.cleanable.dirty.ratio", fmt::format("{}", config.min_cleanable_dirty_ratio),
               "The cleaner runs when more than this share of the log has not been compacted yet."),
       setting("delete.retention.ms", config.delete_retention_ms.value,

@@ -130,6 +130,16 @@ const std::vector<std::string> kNames{"append_and_roll", "find_an_offset",      
 
 // --- all of them ---
 
+// A topic rejects a segment.bytes below 1 MiB.
+TEST(Demos, NameTheSettingThatAllowsTinySegments) {
+  for (const char* name : {"append_and_roll", "compaction"}) {
+    std::vector<std::string> settings;
+    for (const api::Setting& setting : run(name).settings) settings.push_back(setting.name);
+    EXPECT_THAT(settings, testing::Contains("internal.segment.bytes")) << name;
+    EXPECT_THAT(settings, Not(testing::Contains("segment.bytes"))) << name;
+  }
+}
+
 TEST(Demos, TheListAndTheRunsAgree) {
   const api::DemoList list = Demos().list().value();
   std::vector<std::string> names;

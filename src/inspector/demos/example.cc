@@ -20,8 +20,9 @@ storage::OpenOptions example_options() {
 std::vector<api::Setting> example_settings() {
   const storage::LogConfig config = example_options().config;
   return {
-      setting("segment.bytes", config.segment_bytes.value,
-              "The broker starts a new segment when a batch would make the active segment larger than this."),
+      setting("internal.segment.bytes", config.segment_bytes.value,
+              "The broker starts a new segment when a batch would make the active segment larger than this. "
+              "Real topics use segment.bytes, which must be at least 1 MiB."),
       setting("segment.ms", config.segment_ms.value,
               "The broker starts a new segment when a new record is this much newer than the active segment's first "
               "record."),

@@ -20,7 +20,7 @@ inline constexpr std::array<std::int64_t, 19> kExampleSizes{400, 500, 350, 550, 
                                                             650, 400, 400, 600, 500, 600, 450, 500, 600};
 inline const TopicPartition kExamplePartition{"orders", PartitionId{0}};
 
-// segment.bytes 3000, index.interval.bytes 800, segment.ms 30 s, retention without limits.
+// internal.segment.bytes 3000, index.interval.bytes 800, segment.ms 30 s, retention without limits.
 storage::OpenOptions example_options();
 // Of them, what a reader should know.
 std::vector<api::Setting> example_settings();
