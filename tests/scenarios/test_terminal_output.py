@@ -21,7 +21,7 @@ ESCAPED_RECORD = r"a\x1b[2J\rb\u009b\u202ec" + "\nd\te"
 def on_terminal(cordwood):
     """on_terminal(*args): the bytes that a command writes to a terminal, from stdout and stderr."""
 
-    def run(*args, check=True):
+    def run(*args, check=True, **options):
         reader, terminal = pty.openpty()
         tty.setraw(terminal)
         shown = bytearray()
@@ -33,7 +33,7 @@ def on_terminal(cordwood):
         thread = threading.Thread(target=read)
         thread.start()
         try:
-            cordwood(*args, check=check, capture_output=False, stdout=terminal, stderr=terminal)
+            cordwood(*args, check=check, capture_output=False, stdout=terminal, stderr=terminal, **options)
         finally:
             os.write(terminal, b"<END>")
             thread.join()
@@ -125,3 +125,40 @@ def test_errors_that_quote_an_argument_are_escaped(cordwood, on_terminal):
     assert ESCAPED_RECORD in shown
     piped = cordwood("stat", NAME, check=False, text=False, stdin=subprocess.DEVNULL)
     assert NAME.encode() in piped.stderr
+
+
+def test_look_alike_topics_are_changed_only_after_confirmation(broker, cordwood, on_terminal):
+    topics = ["topics", "--bootstrap-server", broker.address()]
+    delete = [*topics, "--delete", "--topic"]
+    with wire.Connection(broker.port) as connection:
+        for name in ("a.b", "a-b", "c.d", "c-d", "e.f", "e-f", "g.h", "g-h", "i-j"):
+            wire.create_topic(connection, name)
+
+    def answering(answer, *args, check=True):
+        keyboard, terminal = pty.openpty()
+        try:
+            os.write(keyboard, answer)
+            return on_terminal(*args, stdin=terminal, check=check).decode()
+        finally:
+            os.close(keyboard)
+            os.close(terminal)
+
+    assert "  a-b\nAdd partitions to" in answering(b"n\n", *topics, "--alter", "--partitions", 2, "--topic", "a.b")
+    assert "PartitionCount: 1" in cordwood(*topics, "--describe", "--topic", "a-b").stdout
+    assert "  a-b\nDelete these topics too?" in answering(b"\n", *delete, "a.b")
+    assert "does not exist" in answering(b"\x04", *delete, "a.b", check=False)
+    answering(b"y\n", *delete, "c.d")
+    assert b"  e-f\n" in on_terminal(*delete, "e.f,other", input="y\n")
+    assert cordwood(*delete, "g.h").stderr == ""
+    assert answering(b"", *delete, "i.*") == ""
+    assert cordwood(*topics, "--list").stdout.split() == ["a-b", "e-f"]
+
+
+def test_export_warns_about_a_formula(broker, cordwood):
+    server = ["--bootstrap-server", broker.address()]
+    cordwood("topics", *server, "--create", "--topic", "t")
+    reset = ["--topic", "t", "--reset-offsets", "--to-earliest", "--dry-run", "--export"]
+    done = cordwood("consumer-groups", *server, "--group", "=1+1", "--group", "b", *reset)
+    assert sorted(done.stdout.split()) == ['"=1+1",t,0,0', "b,t,0,0"]
+    assert done.stderr.count("as a formula") == 1
+    assert "'=1+1'" in done.stderr

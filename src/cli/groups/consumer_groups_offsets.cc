@@ -54,7 +54,7 @@ MaybeStop reset_offsets(GroupsCommand& command) {
   const Tried<ResetResults> results = reset_consumer_groups(command, as_java_set(std::move(groups)));
   if (!results) return results.error();
   if (command.options.has("export")) {
-    print_reset_csv(command.session.out, *results, results->size() > 1 ? CsvGroupColumn::include : CsvGroupColumn::omit);
+    print_reset_csv(command.session, *results, results->size() > 1 ? CsvGroupColumn::include : CsvGroupColumn::omit);
   } else {
     print_reset_table(command, *results);
   }

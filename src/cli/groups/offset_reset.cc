@@ -7,9 +7,11 @@
 #include <set>
 
 #include "base/text/java_order.h"
+#include "base/text/log_escape.h"
 #include "base/text/strings.h"
 #include "cli/input/csv.h"
 #include "cli/support/java.h"
+#include "command/spreadsheet.h"
 
 namespace cordwood::cli {
 namespace {
@@ -202,14 +204,25 @@ Tried<OffsetsByPartition> committed_offsets(GroupsCommand& command, const std::s
   return offsets;
 }
 
-void print_reset_csv(Output& out, const ResetResults& results, CsvGroupColumn group_column) {
+void print_reset_csv(Session& session, const ResetResults& results, CsvGroupColumn group_column) {
+  Output& out = session.out;
+  // An apostrophe would change the name for --from-file, so a formula only gets a warning.
+  std::set<std::string_view> formulas;
+  const auto cell = [&](const std::string& text) {
+    if (looks_like_formula(text)) formulas.insert(text);
+    return out.one_line(to_csv_cell(text));
+  };
   for (const auto& [group, offsets] : results) {
     for (const auto& [key, offset] : offsets) {
-      if (group_column == CsvGroupColumn::include) out.print("{},", out.one_line(to_csv_cell(group)));
-      out.print("{},{},{}\n", key.topic, key.partition, offset);
+      if (group_column == CsvGroupColumn::include) out.print("{},", cell(group));
+      out.print("{},{},{}\n", cell(key.topic), key.partition, offset);
     }
   }
   out.write("\n");
+  for (const std::string_view name : formulas) {
+    session.err.print("Warning: a spreadsheet would run the name '{}' as a formula. Import the columns as text.\n",
+                      escape_for_log(name));
+  }
 }
 
 void print_reset_table(GroupsCommand& command, const ResetResults& results, Table table) {

@@ -70,7 +70,8 @@ bool check_inactive(GroupsCommand& command, const std::string& group, std::strin
 Tried<OffsetsByPartition> committed_offsets(GroupsCommand& command, const std::string& group);
 
 enum class CsvGroupColumn : std::uint8_t { omit, include };
-void print_reset_csv(Output& out, const ResetResults& results, CsvGroupColumn group_column);
+// Also warns on stderr about each name that a spreadsheet would run as a formula.
+void print_reset_csv(Session& session, const ResetResults& results, CsvGroupColumn group_column);
 // `table` has the columns GROUP, TOPIC, PARTITION and NEW-OFFSET. The default is that of consumer and share groups.
 void print_reset_table(GroupsCommand& command, const ResetResults& results,
                        Table table = Table({Table::growing("GROUP"),

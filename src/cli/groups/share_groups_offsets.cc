@@ -74,7 +74,7 @@ Tried<void> reset_share_group_offsets(GroupsCommand& command, const std::string&
   ResetResults results;
   if (!offsets.empty()) results.emplace_back(group, offsets);
   if (command.options.has("export")) {
-    print_reset_csv(command.session.out, results, CsvGroupColumn::omit);
+    print_reset_csv(command.session, results, CsvGroupColumn::omit);
   } else {
     print_reset_table(command, results);
   }

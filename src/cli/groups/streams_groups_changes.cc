@@ -167,7 +167,7 @@ Tried<void> reset_streams_group_offsets(GroupsCommand& command, const std::vecto
   }
   if (command.options.has("export")) {
     const bool names_one_group = command.options.values("group").size() == 1;
-    print_reset_csv(command.session.out, results, names_one_group ? CsvGroupColumn::omit : CsvGroupColumn::include);
+    print_reset_csv(command.session, results, names_one_group ? CsvGroupColumn::omit : CsvGroupColumn::include);
   } else {
     print_reset_table(command, results, Table({{"GROUP", 30}, {"TOPIC", 30}, {"PARTITION", 10}, {"NEW-OFFSET", 15}}));
   }

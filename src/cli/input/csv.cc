@@ -51,6 +51,18 @@ std::optional<std::string> take_quoted_cell(std::string_view& line, char separat
   return {};
 }
 
+// Kafka's CSV writer quotes text of more than 24 UTF-16 units, and text with a backslash or any character up to ','.
+bool is_quoted_by_jackson(std::string_view text) {
+  constexpr std::size_t kMaxBareUnits = 24;
+  std::size_t units = 0;
+  for (const char c : text) {
+    const auto byte = static_cast<unsigned char>(c);
+    if (byte <= ',' || byte == '\\') return true;
+    if ((byte & 0xC0) != 0x80) units += byte >= 0xF0 ? 2 : 1;
+  }
+  return units > kMaxBareUnits;
+}
+
 }  // namespace
 
 std::string_view first_csv_line(std::string_view text) {
@@ -97,8 +109,7 @@ std::vector<std::string> split_csv_line(std::string_view line, char separator) {
 std::string to_csv_cell(std::string_view text) {
   const bool starts_with_quote =
       std::ranges::any_of(kCsvQuotes, [&](const CsvQuotes& quotes) { return text.starts_with(quotes.opening); });
-  if (!starts_with_quote && text.find_first_of(",\"\n") == std::string_view::npos && trim_blanks(text) == text)
-    return std::string(text);
+  if (!starts_with_quote && !is_quoted_by_jackson(text) && trim_blanks(text) == text) return std::string(text);
   std::string cell = "\"";
   for (const char c : text) cell.append(c == '"' ? 2 : 1, c);
   return cell + '"';

@@ -16,7 +16,8 @@ std::string_view first_csv_line(std::string_view text);
 // the spreadsheet formula ="text". A quote that does not enclose a whole cell is part of the text.
 std::vector<std::string> split_csv_line(std::string_view line, char separator);
 
-// Returns `text` as a cell of a comma-separated line, in quotes if split_csv_line() would otherwise change it.
+// Returns `text` as a cell of a comma-separated line. It is in quotes if Kafka's tools would quote it, or if
+// split_csv_line() would otherwise change it.
 std::string to_csv_cell(std::string_view text);
 
 }  // namespace cordwood::cli

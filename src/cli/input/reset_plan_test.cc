@@ -107,6 +107,19 @@ TEST(ResetPlan, SelectsRowsByGroup) {
   EXPECT_TRUE(plan_of("orders,0,4", {"g", "h"}).starts_with("f line 1: the row names no group"));
 }
 
+// Observed with CsvUtils of Kafka 4.4.0.
+TEST(ResetPlan, ExportQuotesAsKafkaDoes) {
+  std::string accents;
+  for (int i = 0; i < 24; ++i) accents += "\u00E9";
+  for (const std::string& bare : std::vector<std::string>{"", "a-b.c_d", "=A1", "a;b", std::string(24, 'x'), accents}) {
+    EXPECT_EQ(to_csv_cell(bare), bare);
+  }
+  for (const std::string& quoted : std::vector<std::string>{"=1+1", "a b", "#a", "a\\b", std::string(25, 'x')}) {
+    EXPECT_EQ(to_csv_cell(quoted), '"' + quoted + '"');
+    EXPECT_EQ(plan_of(to_csv_cell(quoted) + ",\"orders\",0,4\n\n", {quoted}), quoted + "/orders-0=4 ");
+  }
+}
+
 TEST(ResetPlan, ReadsEveryGroupNameThatExportWrites) {
   for (const std::string group :
        {"a,b", "a;b", "a\nb", "a b", " a", "\"a\"", "a\"b", "'a'", "#a", "group", "12", "\u00E9"}) {

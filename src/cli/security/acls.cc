@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include <array>
 #include <optional>
 #include <set>
 #include <string>
@@ -13,6 +12,7 @@
 #include "base/text/strings.h"
 #include "cli/input/text_file.h"
 #include "cli/security/acls_options.h"
+#include "cli/support/answer.h"
 #include "cli/support/kafka_tool.h"
 #include "command/command.h"
 
@@ -112,20 +112,13 @@ Tried<client::Nothing> add_acls(client::Cluster& cluster, const Options& options
 
 // Reads one line, byte by byte so that the next question gets the next line.
 Tried<bool> confirm_acl_removal(Session& session, std::string_view question) {
-  constexpr std::size_t kMaxAnswerBytes = 1024;
   session.out.print("{} (y/n)\n", question);
   session.out.flush();
-  std::string answer;
-  while (!answer.ends_with('\n') && answer.size() < kMaxAnswerBytes) {
-    std::array<MutableBytesView::value_type, 1> byte{};
-    const Result<std::size_t> count = session.in.read(byte);
-    if (!count || *count == 0) break;
-    answer += as_text(byte);
-  }
-  if (answer.empty() || answer.size() == kMaxAnswerBytes || session.interrupted) {
+  const std::optional<std::string> answer = read_answer(session);
+  if (!answer) {
     return JavaError{"java.io.IOException", "No answer was given. Use --force to remove ACLs without confirmation."};
   }
-  return equals_ignoring_case(trim_characters(answer, "\r\n"), "y");
+  return equals_ignoring_case(*answer, "y");
 }
 
 Tried<client::Nothing> remove_acls(client::Cluster& cluster, const Options& options, Session& session) {

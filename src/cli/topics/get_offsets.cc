@@ -9,6 +9,7 @@
 
 #include "command/command.h"
 #include "command/java_text.h"
+#include "command/time_number.h"
 #include "cli/support/kafka_tool.h"
 #include "cli/support/partition_filter.h"
 #include "client/admin/partition_leaders.h"
@@ -137,6 +138,9 @@ void print_offsets(const Offsets& offsets, const Options& options, Session& sess
 Tried<std::monostate> get_offsets(const Options& options, const std::string& servers, Session& session) {
   std::string time_text = TRY(tried(options.value("time"))).value_or("latest");
   std::int64_t time = TRY(parse_time(time_text));
+  if (const auto warning = warn_of_time_number("time", time_text); warning && time > 0 && session.err.is_terminal()) {
+    session.err.print("Warning: {}.\n", *warning);
+  }
   auto rules = TRY(tried(options.value("topic-partitions")));
   auto topic = TRY(tried(options.value("topic")));
   auto partitions = TRY(tried(options.value("partitions")));

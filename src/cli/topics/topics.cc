@@ -7,6 +7,7 @@
 #include "command/command.h"
 #include "cli/support/java_regex.h"
 #include "cli/support/kafka_tool.h"
+#include "cli/topics/look_alikes.h"
 #include "cli/topics/topic_lines.h"
 #include "cli/topics/topics_words.h"
 #include "client/admin/configs.h"
@@ -50,6 +51,17 @@ Tried<std::vector<std::string>> existing_topics(const Options& options, Session&
     std::vector<std::string> near = nearest_names(*filter, known);
     if (!near.empty()) session.err.print("did you mean {}?\n", fmt::join(near, " or "));
   }
+  return illegal_argument(fmt::format("Topic '{}' does not exist as expected", *filter));
+}
+
+// Like existing_topics(), for a change that cannot be undone.
+Tried<std::vector<std::string>> topics_to_change(const Options& options, Session& session, Cluster& cluster,
+                                                 std::string_view action) {
+  std::vector<std::string> names = TRY(existing_topics(options, session, cluster));
+  const std::optional<std::string> filter = TRY(tried(options.value("topic")));
+  if (names.empty() || !filter) return names;
+  names = TRY(confirm_look_alikes(session, *filter, std::move(names), action));
+  if (!names.empty() || options.has("if-exists")) return names;
   return illegal_argument(fmt::format("Topic '{}' does not exist as expected", *filter));
 }
 
@@ -106,7 +118,7 @@ Tried<Done> alter(const Options& options, Session& session, Cluster& cluster) {
   auto text = TRY(tried(options.value("replica-assignment")));
   ReplicaAssignment assignment;
   if (text && !text->empty()) assignment = TRY(parse_replica_assignment(*text));
-  auto names = TRY(existing_topics(options, session, cluster));
+  auto names = TRY(topics_to_change(options, session, cluster, "Add partitions to"));
   if (names.empty()) return Done{};
   std::vector<client::MorePartitions> wanted;
   for (const auto& topic : TRY(tried_get(client::describe_topics(cluster, names)))) {
@@ -122,7 +134,7 @@ Tried<Done> alter(const Options& options, Session& session, Cluster& cluster) {
 }
 
 Tried<Done> remove(const Options& options, Session& session, Cluster& cluster) {
-  auto names = TRY(existing_topics(options, session, cluster));
+  auto names = TRY(topics_to_change(options, session, cluster, "Delete"));
   if (!names.empty()) TRY(tried_get(client::delete_topics(cluster, names)));
   return Done{};
 }
