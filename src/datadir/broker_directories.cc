@@ -35,8 +35,9 @@ bool is_separate_metadata_dir(io::FileSystem& fs, const io::Path& directory) {
   if (!holds_metadata_log(fs, directory)) return false;
   const auto entries = fs.list(directory);
   return entries && std::ranges::none_of(*entries, [](const io::DirectoryEntry& entry) {
+           const auto name = storage::parse_partition_directory(entry.name);
            return entry.name == storage::kRecoveryPointCheckpoint ||
-                  (entry.name != kMetadataPartition && storage::parse_partition_directory(entry.name));
+                  (name && name->partition.topic != kClusterMetadata);
          });
 }
 

@@ -14,6 +14,7 @@
 #include "broker/metadata/log/metadata_log.h"
 #include "datadir/broker_directories.h"
 #include "datadir/named_paths.h"
+#include "datadir/unserved_partitions.h"
 #include "storage/checkpoint_file.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/java_properties.h"
@@ -320,7 +321,12 @@ Result<std::vector<const PartitionOnDisk*>> choose(const DataDirectory& data, co
   std::vector<const PartitionOnDisk*> current;
   std::vector<TopicPartition> there;
   for (const PartitionOnDisk& partition : data.partitions) {
-    if (partition.kind != storage::PartitionDirectoryName::Kind::current) continue;
+    if (partition.kind != storage::PartitionDirectoryName::Kind::current) {
+      if (data.log_dirs[partition.log_dir].is_whole) continue;
+      return Error{Errc::invalid, fmt::format("{} is {}, which no broker opens. Read it with `cordwood find`, or make "
+                                              "it a topic with `cordwood import`",
+                                              partition.directory, describe_unserved(partition.kind))};
+    }
     current.push_back(&partition);
     there.push_back(partition.partition);
   }

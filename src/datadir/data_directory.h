@@ -121,7 +121,8 @@ struct CurrentFiles {
 Result<CurrentFiles> current_files(io::FileSystem& fs, const io::Path& directory);
 
 // The partitions that one of `choices` names, or whose directory is called so ("orders-3"); all but the metadata log when there
-// are none. Only current directories. Errors: not_found when a choice names none.
+// are none. Only current directories. Errors: not_found when a choice names none; invalid when another directory was
+// given by its path (see unserved_partitions.h).
 Result<std::vector<const PartitionOnDisk*>> choose(const DataDirectory& data, const std::vector<std::string>& choices);
 
 }  // namespace cordwood::offline

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/cpus.h"
+#include "datadir/indexed_start.h"
 #include "record/legacy.h"
 #include "record/record_walk.h"
 #include "storage/segment/batch_scan.h"
@@ -131,37 +132,6 @@ Result<void> walk_records_of(BytesView entry, const record::EntryInfo& info,
       kWalkLimits);
 }
 
-FilePosition indexed_start(io::FileSystem& fs, const PartitionOnDisk& partition, const SegmentOnDisk& segment,
-                           const ByteSource& log, Offset target) {
-  const io::Path path =
-      io::join(partition.directory, storage::segment_file_name(segment.base_offset, storage::kOffsetIndexSuffix));
-  const auto index = io::read_file(fs, path);
-  if (!index) return kStart;
-  const BytesView bytes = *index;
-  std::size_t low = 0;
-  std::size_t high = bytes.size() / 8;
-  const auto offset_at = [&](std::size_t i) {
-    return record::add_wrapping(segment.base_offset.value, load_be<std::int32_t>(bytes, i * 8));
-  };
-  const auto position_at = [&](std::size_t i) { return load_be<std::int32_t>(bytes, i * 8 + 4); };
-  // Zeros behind the entries of an active segment's index sort as if they were beyond everything.
-  while (low < high) {
-    const std::size_t middle = low + (high - low) / 2;
-    if (position_at(middle) > 0 && offset_at(middle) <= target.value) {
-      low = middle + 1;
-    } else {
-      high = middle;
-    }
-  }
-  if (low == 0) return kStart;
-  const FilePosition position{position_at(low - 1)};
-  if (position >= FilePosition{segment.size.value}) return kStart;
-  storage::BatchScan scan(log, position, FilePosition{segment.size.value});
-  const auto batch = scan.next();
-  const bool fits = batch && *batch && (*batch)->magic <= 2 && (*batch)->last_offset.value == offset_at(low - 1);
-  return fits ? position : kStart;
-}
-
 bool PiecePlan::in_range(const PartitionOnDisk& partition, std::size_t segment) const {
   if (range_.end && partition.segments[segment].base_offset >= *range_.end) return false;
   const bool has_next = segment + 1 < partition.segments.size();
@@ -196,6 +166,9 @@ bool PiecePlan::open_next_segment() {
       piece.file = std::make_shared<InterruptibleFile>(*std::move(file), interrupted_);
       piece.end = FilePosition{segment.size.value};
       piece.from = range_.from ? indexed_start(fs_, partition, segment, *piece.file, *range_.from) : kStart;
+      if (from_time_) {
+        piece.from = std::max(piece.from, indexed_time_start(fs_, partition, segment, *piece.file, *from_time_).position);
+      }
       return true;
     }
   }

@@ -81,6 +81,8 @@ class PiecePlan {
   // From then on every read of a piece's file fails with `closed`, however far the next whole batch may be: damage, and the room that a
   // killed broker has left, can be of any size. To be called before next(); `interrupted` must outlive the pieces.
   void end_reads_when(const std::atomic<bool>& interrupted) { interrupted_ = &interrupted; }
+  // Leaves out the start of each segment as far as its time index shows only older records. Call it before next().
+  void skip_older_than(TimestampMs time) { from_time_ = time; }
   const std::vector<std::string>& warnings() const { return warnings_; }
   bool is_complete() const { return is_complete_; }  // nothing was left out but files that went meanwhile
   ByteCount total() const;  // bytes of all segments in the range
@@ -92,6 +94,7 @@ class PiecePlan {
   io::FileSystem& fs_;
   std::vector<const PartitionOnDisk*> partitions_;
   OffsetRange range_;
+  std::optional<TimestampMs> from_time_;
   ByteCount piece_size_;
   const std::atomic<bool>* interrupted_ = nullptr;
   std::size_t partition_ = 0;
@@ -100,10 +103,6 @@ class PiecePlan {
   std::vector<std::string> warnings_;
   bool is_complete_ = true;
 };
-
-// The position of the last indexed batch at or below `target`, checked against the batch there; the start when there is none.
-FilePosition indexed_start(io::FileSystem& fs, const PartitionOnDisk& partition, const SegmentOnDisk& segment,
-                           const ByteSource& log, Offset target);
 
 int walking_threads();  // as many as there are cores
 

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "datadir/indexed_start.h"
 #include "datadir/record_walk.h"
 #include "record/control_record.h"
 #include "storage/index/txn_index.h"
@@ -17,24 +18,24 @@ namespace cordwood::offline {
 class TransactionOutcomes::MarkerScan {
  public:
   MarkerScan(io::FileSystem& fs, const PartitionOnDisk& partition, std::optional<Offset> from,
-             const std::atomic<bool>& interrupted)
-      : fs_(fs), partition_(partition), plan_(fs, {&partition}, OffsetRange{from, std::nullopt}) {
-    plan_.end_reads_when(interrupted);
-  }
+             std::optional<TimestampMs> from_time, const std::atomic<bool>& interrupted)
+      : fs_(fs), partition_(partition), from_(from), from_time_(from_time), interrupted_(interrupted) {}
 
   const PartitionOnDisk& partition() const { return partition_; }
 
   Result<TransactionOutcome> outcome_at(std::int64_t producer_id, Offset offset) {
     const MutexLock lock(mu_);
+    if (!plan_) plan_.emplace(make_plan());
+    PiecePlan& plan = *plan_;
     while (true) {
       const std::vector<Run>& runs = runs_[producer_id];
       const auto run = std::ranges::upper_bound(runs, offset, {}, &Run::end);
       if (run != runs.end()) return run->outcome;
       if (error_) return *error_;
-      const std::optional<Piece> piece = plan_.next();
+      const std::optional<Piece> piece = plan.next();
       // A later marker would belong to another transaction if the right one is in the file that was skipped.
-      if (!plan_.is_complete()) {
-        error_ = Error{Errc::io, plan_.warnings().back()};
+      if (!plan.is_complete()) {
+        error_ = Error{Errc::io, plan.warnings().back()};
       } else if (!piece) {
         return TransactionOutcome::open;
       } else if (const Result<void> scanned = scan(*piece); !scanned) {
@@ -49,6 +50,15 @@ class TransactionOutcomes::MarkerScan {
     Offset end;  // exclusive
     TransactionOutcome outcome = TransactionOutcome::committed;
   };
+
+  // A marker can be older than the records that it ends, so nothing is skipped after the first recent batch.
+  PiecePlan make_plan() const {
+    std::optional<Offset> from = from_;
+    if (from_time_) from = std::max(from.value_or(Offset{0}), indexed_time_offset(fs_, partition_, *from_time_));
+    PiecePlan plan(fs_, {&partition_}, OffsetRange{from, std::nullopt});
+    plan.end_reads_when(interrupted_);
+    return plan;
+  }
 
   Result<void> scan(const Piece& piece) REQUIRES(mu_) {
     if (segment_ != piece.segment) read_txn_index(piece);
@@ -124,8 +134,11 @@ class TransactionOutcomes::MarkerScan {
 
   io::FileSystem& fs_;
   const PartitionOnDisk& partition_;
+  const std::optional<Offset> from_;
+  const std::optional<TimestampMs> from_time_;
+  const std::atomic<bool>& interrupted_;
   Mutex mu_;  // held while reading, since every waiting thread needs the result of that read
-  PiecePlan plan_ GUARDED_BY(mu_);
+  std::optional<PiecePlan> plan_ GUARDED_BY(mu_);                            // made by the first lookup
   std::unordered_map<std::int64_t, std::vector<Run>> runs_ GUARDED_BY(mu_);  // by producer id, ascending
   std::optional<std::size_t> segment_ GUARDED_BY(mu_);
   std::deque<storage::AbortedEntry> indexed_aborts_ GUARDED_BY(mu_);  // of `segment_`, not yet reached
@@ -154,7 +167,7 @@ std::shared_ptr<TransactionOutcomes::MarkerScan> TransactionOutcomes::scan_of(co
   const auto found = std::ranges::find_if(scans_, [&](const auto& scan) { return &scan->partition() == &partition; });
   if (found != scans_.end()) return *found;
   if (scans_.size() == kMaxScans) scans_.pop_back();
-  return scans_.emplace_front(std::make_shared<MarkerScan>(fs_, partition, from_, interrupted_));
+  return scans_.emplace_front(std::make_shared<MarkerScan>(fs_, partition, from_, from_time_, interrupted_));
 }
 
 TransactionOutcome TransactionOutcomes::of(const PartitionOnDisk& partition, const record::BatchHeader* batch) {

@@ -37,6 +37,9 @@ class TransactionOutcomes {
   TransactionOutcomes(io::FileSystem& fs, std::optional<Offset> from, const std::atomic<bool>& interrupted)
       : fs_(fs), from_(from), interrupted_(interrupted) {}
 
+  // Promises that no batch older than `time` is looked up. Call it before of().
+  void skip_older_than(TimestampMs time) { from_time_ = time; }
+
   // `partition` must outlive this object. `batch` is null for message formats 0 and 1.
   TransactionOutcome of(const PartitionOnDisk& partition, const record::BatchHeader* batch);
 
@@ -49,6 +52,7 @@ class TransactionOutcomes {
 
   io::FileSystem& fs_;
   std::optional<Offset> from_;
+  std::optional<TimestampMs> from_time_;
   const std::atomic<bool>& interrupted_;
   mutable Mutex mu_;
   std::deque<std::shared_ptr<MarkerScan>> scans_ GUARDED_BY(mu_);  // of the latest partitions, newest first

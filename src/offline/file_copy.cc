@@ -8,6 +8,7 @@
 #include "base/crc32c.h"
 #include "base/parallel.h"
 #include "datadir/record_walk.h"
+#include "datadir/volume_entries.h"
 
 namespace cordwood::offline {
 namespace {
@@ -51,9 +52,27 @@ Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io:
 
 Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path) {
   if (!TRY(fs.exists(path))) return {};
-  const auto entries = TRY(fs.list(path));
+  const auto entries = TRY(list_own_entries(fs, path));
   if (entries.empty()) return {};
-  return Error{Errc::exists, fmt::format("{} is not empty", path)};
+  return Error{Errc::exists, fmt::format("{} is not empty: it contains {}", path, entries.front().name)};
+}
+
+std::vector<io::Path> own_paths_in(io::FileSystem& fs, const io::Path& directory) {
+  std::vector<io::Path> paths;
+  if (const auto entries = list_own_entries(fs, directory)) {
+    for (const io::DirectoryEntry& entry : *entries) paths.push_back(io::join(directory, entry.name));
+  }
+  return paths;
+}
+
+bool skips_in_copy(cli::Session& session, std::string_view command, const io::Path& log_dir,
+                   const io::DirectoryEntry& entry) {
+  if (entry.kind != io::DirectoryEntry::Kind::directory || storage::parse_partition_directory(entry.name)) return false;
+  const auto listed = session.files.list(io::join(log_dir, entry.name));
+  if (listed) return false;
+  session.err.print("cordwood {}: skipped a folder that is not a partition and cannot be read: {}\n", command,
+                    listed.error().message());
+  return true;
 }
 
 Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& why) {

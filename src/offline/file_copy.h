@@ -4,10 +4,12 @@
 
 #include <cstdint>
 #include <functional>
+#include <string_view>
 #include <vector>
 
 #include "base/result.h"
 #include "base/types.h"
+#include "command/session.h"
 #include "io/file_system.h"
 #include "offline/file_modes.h"
 
@@ -27,8 +29,16 @@ inline constexpr ByteCount kWholeFile{INT64_MAX};
 Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path& to, ByteCount size,
                              CopyUse use = CopyUse::backup);
 
-// Fails with Errc::exists unless `path` is absent or an empty directory.
+// Fails with Errc::exists unless `path` is absent or a directory with nothing but the volume's entries (lost+found).
 Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path);
+
+// Returns the paths in `directory` that are not the volume's entries, or none if it cannot be listed.
+std::vector<io::Path> own_paths_in(io::FileSystem& fs, const io::Path& directory);
+
+// Returns true, after a warning, if `entry` is an unreadable folder that is not a partition. The broker ignores such a
+// folder, so it must not prevent a copy of `log_dir`.
+bool skips_in_copy(cli::Session& session, std::string_view command, const io::Path& log_dir,
+                   const io::DirectoryEntry& entry);
 
 // Removes an incomplete copy, so that it neither fills the disk nor is started on. Returns `why`, extended by the
 // outcome.

@@ -9,6 +9,8 @@
 #include <map>
 #include <string>
 
+#include "datadir/volume_entries.h"
+
 namespace cordwood::offline {
 
 std::optional<FileMode> mode_for_copy(io::FileSystem& fs, const io::Path& source, CopyUse use) {
@@ -39,14 +41,14 @@ Result<void> create_directory_like(io::FileSystem& fs, const io::Path& source, c
 Result<void> copy_file_modes(io::FileSystem& fs, const io::Path& source, const io::Path& directory) {
   std::map<std::string, FileMode> modes;
   std::optional<FileMode> common;
-  for (const io::DirectoryEntry& entry : TRY(fs.list(source))) {
+  for (const io::DirectoryEntry& entry : TRY(list_own_entries(fs, source))) {
     if (entry.kind != io::DirectoryEntry::Kind::file) continue;
     const std::optional<FileMode> mode = mode_for_copy(fs, io::join(source, entry.name), CopyUse::broker);
     if (!mode) continue;
     modes.emplace(entry.name, *mode);
     common = FileMode{common.value_or(*mode).bits & mode->bits};
   }
-  for (const io::DirectoryEntry& entry : TRY(fs.list(directory))) {
+  for (const io::DirectoryEntry& entry : TRY(list_own_entries(fs, directory))) {
     if (entry.kind != io::DirectoryEntry::Kind::file) continue;
     const auto counterpart = modes.find(entry.name);
     TRY(set_mode(io::join(directory, entry.name), counterpart == modes.end() ? common : counterpart->second));

@@ -5,9 +5,11 @@ import io
 import json
 import os
 import pty
+import struct
 import subprocess
 import tty
 
+import harness
 import pytest
 import wire
 
@@ -179,3 +181,54 @@ def test_times_take_a_zone_and_are_checked(log_of, find, cordwood):
     assert cordwood("find", log, "--from-time", "2026-01-01T99:99", check=False).returncode == 1
     assert len(find(log, "--from-time", "2023-11-14T23:13:20+01:00")) == 1
     assert len(find(log, "--from-time", "2023-11-14T23:13:21+01:00")) == 0
+
+
+def test_a_number_that_is_not_milliseconds_gets_a_warning(log_of, cordwood):
+    log = log_of("x")
+    assert "seconds. If so, write 1800000000000" in cordwood("find", log, "--to-time", 1800000000).stderr
+    assert "looks like a date" in cordwood("find", log, "--from-time", 20261230).stderr
+    assert "looks like seconds" in cordwood("explain", "lookup", log, "--timestamp", 1700000000, check=False).stderr
+    assert cordwood("find", log, "--to-time", 1800000000000).stderr == ""
+
+
+def test_csv_stays_text_and_reports_what_it_changes(log_of, golden, cordwood):
+    log = log_of("Müller", b"M\xfcller", b"\0a")
+    done = cordwood("find", log, "-f", "csv", "--keys", "hex")
+    assert [row["value"] for row in csv.DictReader(io.StringIO(done.stdout))] == ["Müller", r"M\xfcller", r"\x00a"]
+    assert "2 records have a value" in done.stderr
+    assert "--values base64" in done.stderr
+    assert "--keys" not in done.stderr
+    assert cordwood("find", log, "-f", "csv", "--limit", 1).stderr == ""
+    assert b"M\xfcller" in cordwood("find", log, "-f", "csv", "--verbatim", text=False).stdout
+    assert "omits the headers of 3 records" in cordwood("find", golden("codec-zstd"), "--header=n=1", "-fcsv").stderr
+
+
+def test_from_time_starts_at_the_time_index_unless_it_is_wrong(cordwood, find, tmp_path):
+    start, producer = 1700000000000, {"producer_id": 1, "producer_epoch": 0}
+    batches = [
+        wire.batch([(None, bytes(50_000))], base_offset=i, base_timestamp=start + i, attributes=0x10, **producer)
+        for i in range(100)
+    ]
+    # The marker is older than the records that it commits.
+    commit = [(struct.pack(">hh", 0, 1), bytes(6))]
+    marker = wire.batch(commit, base_offset=100, base_timestamp=start, attributes=0x30, **producer)
+    (tmp_path / "t-0").mkdir()
+    log = tmp_path / f"t-0/{0:020}.log"
+    log.write_bytes(b"".join(batches) + marker)
+    log.with_suffix(".index").write_bytes(b"".join(struct.pack(">ii", i, i * len(batches[0])) for i in range(1, 100)))
+
+    def write_time_index(shift):
+        entries = b"".join(struct.pack(">qi", start + i + shift, i) for i in range(1, 100))
+        log.with_suffix(".timeindex").write_bytes(entries + bytes(12 * 1000))
+
+    def bytes_read(*args):
+        script = '"$@" >/dev/null; cat /proc/$$/io'
+        done = subprocess.run(["sh", "-c", script, "sh", harness.binary(), *args], capture_output=True, check=True)
+        return int(done.stdout.split()[1])
+
+    search = ["t-0", "--committed", "--from-time", str(start + 98)]
+    for shift in (-50, 50, 0):
+        write_time_index(shift)
+        assert offsets(find(*search)) == [98, 99]
+    if os.path.exists("/proc/self/io"):
+        assert bytes_read("find", log.parent, *search[1:]) - bytes_read("--version") < log.stat().st_size / 4

@@ -320,8 +320,9 @@ def test_import_follows_a_link_to_the_settings_and_copes_with_a_corrupt_topic_id
     with Client(start_broker("linked")) as client:
         assert client.own_configs("users")["max.message.bytes"] == "5000"
     (tmp_path / "old/users-0/partition.metadata").write_bytes(bytes(43))
-    cordwood("import", "corrupt", "old/users-0")
+    assert "old/users-0/partition.metadata" in cordwood("import", "corrupt", "old/users-0").stderr
     with Client(start_broker("corrupt")) as client:
+        assert client.own_configs("users")["max.message.bytes"] == "5000"
         assert client.values("users") == [b"value"]
 
 

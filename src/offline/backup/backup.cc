@@ -17,6 +17,8 @@
 #include "datadir/record_walk.h"
 #include "datadir/rendering.h"
 #include "datadir/token_file_name.h"
+#include "datadir/unserved_partitions.h"
+#include "datadir/volume_entries.h"
 #include "offline/backup/backup_manifest.h"
 #include "offline/backup/cluster_backup.h"
 #include "offline/file_copy.h"
@@ -222,6 +224,18 @@ class Backup {
     bool is_active = false;  // a file of the active segment, which grows
   };
 
+  // A start would remove a deleted partition, and begin an unfinished move again. It keeps a stray one.
+  bool skips_folder(const io::Path& log_dir, const io::DirectoryEntry& entry) {
+    using Kind = storage::PartitionDirectoryName::Kind;
+    const auto name = storage::parse_partition_directory(entry.name);
+    if (!name) return skips_in_copy(session_, "backup", log_dir, entry);
+    if (name->kind == Kind::current || name->kind == Kind::stray) return false;
+    session_.err.print("cordwood backup: skipped {}, which is {}{}\n", io::join(log_dir, entry.name),
+                       describe_unserved(name->kind),
+                       name->kind == Kind::deleted ? ". To keep its records, use `cordwood import`" : "");
+    return true;
+  }
+
   Result<void> list(const io::Path& directory, const std::string& name, std::size_t log_dir, int depth) {
     TRY(create_directory_like(session_.files, directory, io::join(to_, name)));
     const auto files = current_files(session_.files, directory);
@@ -234,13 +248,11 @@ class Backup {
         active = std::max(active.value_or(*parsed.offset), *parsed.offset);
     }
     for (const io::DirectoryEntry& entry : files->entries) {
+      if (is_volume_entry(entry.name)) continue;
       const io::Path path = files->path_of(directory, entry.name);
       const std::string to = name + "/" + entry.name;
       if (may_enter(entry, depth == 0 ? Inside::log_dir : Inside::partition)) {
-        const auto partition = storage::parse_partition_directory(entry.name);
-        const bool leaves =
-            depth == 0 && partition && partition->kind != storage::PartitionDirectoryName::Kind::current;
-        if (!leaves) TRY(list(path, to, log_dir, depth + 1));
+        if (depth > 0 || !skips_folder(directory, entry)) TRY(list(path, to, log_dir, depth + 1));
         continue;
       }
       TRY(expect_reachable(directory, entry));
@@ -252,7 +264,8 @@ class Backup {
                          (entry.name == storage::kCleanShutdown && data_.log_dirs[log_dir].in_use)))
         continue;
       const auto status = session_.files.status(path);
-      if (!status) continue;
+      if (!status && status.error().code == Errc::not_found) continue;
+      if (!status) return status.error();
       const bool closed =
           parsed.kind == storage::SegmentFileKind::log && parsed.offset && active && *parsed.offset < *active;
       const bool is_unclean = data_.log_dirs[log_dir].in_use || !data_.log_dirs[log_dir].clean;
@@ -512,6 +525,7 @@ extern const cli::Command backup_command{
         "originals. Use --copy for an independent copy.\n"
         "You can back up a running broker. The result is what a crash at that moment would leave. Logs that "
         "are compacted during the backup are copied again.\n"
+        "Stray partitions are included. Deleted partitions and unfinished moves are skipped with a warning.\n"
         "The data directory of 'cordwood --brokers N' is copied whole: first the brokers, then the controller.",
     .grammar = &kBackupGrammar,
     .run = run_backup,

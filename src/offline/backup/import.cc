@@ -11,7 +11,9 @@
 #include "command/command.h"
 #include "command/help.h"
 #include "datadir/data_directory.h"
+#include "datadir/named_paths.h"
 #include "datadir/rendering.h"
+#include "datadir/unserved_partitions.h"
 #include "offline/backup/orphaned_transactions.h"
 #include "offline/backup/topic_takeover.h"
 #include "offline/file_copy.h"
@@ -43,7 +45,9 @@ constexpr cli::OptionSpec kImportOptions[] = {
 constexpr cli::Positional kImportPositionals[] = {
     {.name = "DIR",
      .help = "log directory to import into; it must contain the metadata log, and its broker must be stopped"},
-    {.name = "PARTITION", .help = "partition directory to import, such as /mnt/old/orders-0", .repeatable = true},
+    {.name = "PARTITION",
+     .help = "partition directory to import, such as /mnt/old/orders-0; it may end in -stray or -delete",
+     .repeatable = true},
 };
 constexpr cli::Grammar kImportGrammar{
     .habit = cli::Habit::own, .options = kImportOptions, .positionals = kImportPositionals};
@@ -53,6 +57,10 @@ struct Imported {
   TopicPartition partition;
   std::optional<Uuid> topic_id;  // as its directory has it
   io::Path log_dir;              // where its checkpoints and metadata log are, if it still has any
+  std::optional<Error> topic_id_error;  // why its partition.metadata is malformed
+
+  // The checkpoints and the metadata beside any other directory describe the partition that came after it.
+  bool is_served() const { return io::file_name(from) == partition.to_string(); }
 };
 
 // A partition directory may be a link in its log directory, or be named through a link from elsewhere.
@@ -63,16 +71,38 @@ Result<io::Path> log_dir_of_source(io::FileSystem& fs, const io::Path& path) {
   return io::file_name(target) == io::file_name(path) ? io::Path(io::parent_of(target)) : parent;
 }
 
-// A corrupt partition.metadata counts as an absent one, as it does at a start.
-Result<std::optional<Uuid>> topic_id_of_source(io::FileSystem& fs, const io::Path& path) {
-  Result<std::optional<Uuid>> id = storage::read_partition_metadata(fs, path);
-  if (!id && id.error().code == Errc::corrupt) return std::optional<Uuid>();
-  return id;
+// Takes the id from another partition of the topic, or from the metadata log beside the source. A new id would hide
+// the topic's settings and committed offsets, so the user has to ask for one.
+Result<void> recover_topic_ids(Session& session, std::vector<Imported>& sources) {
+  for (Imported& source : sources) {
+    if (!source.topic_id_error) continue;
+    const auto sibling = std::ranges::find_if(sources, [&](const Imported& other) {
+      return other.partition.topic == source.partition.topic && other.topic_id && !other.topic_id_error;
+    });
+    std::string found_in;
+    if (sibling != sources.end()) {
+      source.topic_id = sibling->topic_id;
+      found_in = sibling->from;
+    } else if (source.is_served()) {
+      const auto origin = read_origin_metadata(session.files, source.log_dir);
+      const auto topic = origin && *origin ? (*origin)->topic(source.partition.topic) : nullptr;
+      if (topic != nullptr) source.topic_id = topic->id;
+      found_in = "the metadata log in " + source.log_dir;
+    }
+    if (!source.topic_id) {
+      return Error{Errc::corrupt, fmt::format("{}. Correct the file, or remove it to give the topic a new id",
+                                              source.topic_id_error->message())};
+    }
+    session.err.print("cordwood import: {}; using the topic id {} from {}\n", source.topic_id_error->message(),
+                      source.topic_id->to_string(), found_in);
+  }
+  return {};
 }
 
 // The producer snapshots are not copied, and they may be the only evidence that a marker is lost.
 Result<void> require_all_markers(io::FileSystem& fs, const io::Path& path, const TopicPartition& partition) {
-  const storage::CheckContext context = storage::context_at_next_start(fs, io::Path(io::parent_of(path)), partition);
+  storage::CheckContext context = storage::context_at_next_start(fs, io::Path(io::parent_of(path)), partition);
+  if (is_stray_or_deleted(io::file_name(path))) context.recovery_point = context.log_start = Offset{0};
   const storage::PartitionCheck check = TRY(storage::check_partition(fs, path, context));
   if (!check.first_lost_marker) return {};
   return Error{Errc::corrupt,
@@ -81,15 +111,14 @@ Result<void> require_all_markers(io::FileSystem& fs, const io::Path& path, const
                            path, *check.first_lost_marker)};
 }
 
-Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirectory& data,
+Result<std::vector<Imported>> import_sources(Session& session, const DataDirectory& data,
                                              const std::vector<std::string>& paths) {
+  io::FileSystem& fs = session.files;
   std::vector<Imported> sources;
   for (std::string path : paths) {
     while (path.size() > 1 && path.back() == '/') path.pop_back();
     const auto name = storage::parse_partition_directory(io::file_name(path));
-    const bool usable = name && (name->kind == storage::PartitionDirectoryName::Kind::current ||
-                                 name->kind == storage::PartitionDirectoryName::Kind::stray);
-    if (!usable)
+    if (!name)
       return Error{Errc::invalid, fmt::format("{} is not a partition directory: its name must have the "
                                               "form TOPIC-PARTITION",
                                               path)};
@@ -106,7 +135,12 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
     }
     TRY(require_all_markers(fs, path, name->partition));
     Imported source{path, name->partition};
-    source.topic_id = TRY(topic_id_of_source(fs, path));
+    if (const auto id = storage::read_partition_metadata(fs, path)) {
+      source.topic_id = *id;
+    } else {
+      if (id.error().code != Errc::corrupt) return id.error();
+      source.topic_id_error = id.error();
+    }
     source.log_dir = TRY(log_dir_of_source(fs, path));
     if (data.image->topic(source.partition.topic) != nullptr) {
       return Error{Errc::exists, fmt::format("topic {} already exists", source.partition.topic)};
@@ -117,11 +151,6 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
                                               "producer ids. Import the other partitions without it",
                                               path)};
     }
-    if (source.topic_id && data.image->topic(*source.topic_id) != nullptr) {
-      return Error{Errc::exists,
-                   fmt::format("the topic id {} of {} already belongs to topic {}", source.topic_id->to_string(), path,
-                               data.image->topic(*source.topic_id)->name)};
-    }
     const io::Path target = io::join(data.first_partition_dir(), source.partition.to_string());
     if (TRY(fs.exists(target))) return Error{Errc::exists, fmt::format("{} already exists", target)};
     for (const Imported& other : sources) {
@@ -129,6 +158,13 @@ Result<std::vector<Imported>> import_sources(io::FileSystem& fs, const DataDirec
         return Error{Errc::invalid, fmt::format("{} and {} are the same partition", other.from, path)};
     }
     sources.push_back(std::move(source));
+  }
+  TRY(recover_topic_ids(session, sources));
+  for (const Imported& source : sources) {
+    if (!source.topic_id || data.image->topic(*source.topic_id) == nullptr) continue;
+    return Error{Errc::exists,
+                 fmt::format("the topic id {} of {} already belongs to topic {}", source.topic_id->to_string(),
+                             source.from, data.image->topic(*source.topic_id)->name)};
   }
   return sources;
 }
@@ -141,14 +177,15 @@ bool is_imported(std::string_view name) {
   return name == storage::kLeaderEpochCheckpoint;
 }
 
-Result<void> copy_partitions(io::FileSystem& fs, const io::Path& log_dir, const std::vector<Imported>& sources,
-                             Random& random) {
+Result<void> copy_partitions(Session& session, const io::Path& log_dir, const std::vector<Imported>& sources) {
+  io::FileSystem& fs = session.files;
   std::map<TopicPartition, io::Path> copies;
   for (const Imported& source : sources) {
     const io::Path target = io::join(log_dir, source.partition.to_string());
     TRY(create_directory_like(fs, source.from, target));
     const CurrentFiles files = TRY(current_files(fs, source.from));
     for (const io::DirectoryEntry& entry : files.entries) {
+      TRY(expect_reachable(source.from, entry));
       if (entry.kind != io::DirectoryEntry::Kind::file || !is_imported(entry.name)) continue;
       const io::Path from = files.path_of(source.from, entry.name);
       const ByteCount size = TRY(fs.status(from)).size;
@@ -158,7 +195,9 @@ Result<void> copy_partitions(io::FileSystem& fs, const io::Path& log_dir, const 
     TRY(fs.sync_directory(target));
     copies.emplace(source.partition, target);
   }
-  TRY(write_missing_topic_ids(fs, copies, nullptr, random));
+  for (const std::string& warning : TRY(write_missing_topic_ids(fs, copies, nullptr, session.random))) {
+    session.err.print("cordwood import: {}\n", warning);
+  }
   return fs.sync_directory(log_dir);
 }
 
@@ -196,7 +235,7 @@ Result<void> take_over_sources(Session& session, TopicTakeover& takeover, const 
                                const std::vector<Imported>& sources, OwnRetention retention) {
   io::FileSystem& fs = session.files;
   const auto prepare = [&]() -> Result<std::vector<std::string>> {
-    TRY(copy_partitions(fs, log_dir, sources, session.random));
+    TRY(copy_partitions(session, log_dir, sources));
     TRY(remove_checkpoint_entries(fs, log_dir, sources));
     // Without the mark every log is checked from its recovery point on, and the imported ones from their first batch.
     TRY(storage::remove_clean_shutdown(fs, log_dir));
@@ -220,8 +259,7 @@ Result<void> take_over_sources(Session& session, TopicTakeover& takeover, const 
 // Records that were deleted stay deleted. Only the log directory that the partition lies in knows of them, if it still
 // lies in one.
 Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage::PartitionLog& log) {
-  // The line of a stray's name is about the partition that came after it.
-  if (io::file_name(source.from) != source.partition.to_string()) return {};
+  if (!source.is_served()) return {};
   const auto starts = TRY(storage::read_offset_checkpoint(fs, io::join(source.log_dir, storage::kLogStartCheckpoint)));
   const auto start = starts.find(source.partition);
   if (start == starts.end()) return {};
@@ -234,6 +272,10 @@ void warn_of_replicas(Session& session, const std::vector<Imported>& sources) {
   std::vector<std::string> warnings;
   for (const Imported& source : sources) {
     by_log_dir[source.log_dir].push_back(source.partition);
+    if (source.from.ends_with("-future")) {
+      warnings.push_back(fmt::format("{} is {}, so it may lack records", source.from,
+                                     describe_unserved(storage::PartitionDirectoryName::Kind::future)));
+    }
     if (auto warning = describe_marked_replica(session.files, source.from)) warnings.push_back(*std::move(warning));
   }
   for (const auto& [log_dir, partitions] : by_log_dir) {
@@ -264,7 +306,7 @@ Result<int> import_directories(const Options& options, Session& session) {
                              data.log_dirs.front().path, membership.node_id)};
   }
   TRY(require_safe_metadata_change(session, data));
-  const auto sources = TRY(import_sources(fs, data, {options.words().begin() + 1, options.words().end()}));
+  const auto sources = TRY(import_sources(session, data, {options.words().begin() + 1, options.words().end()}));
   std::vector<io::Path> source_dirs;
   for (const Imported& source : sources) source_dirs.push_back(source.from);
   TRY(require_complete_partitions(session, source_dirs));

@@ -6,11 +6,13 @@
 // into a cluster member adds replicas to it (restored_replicas.h).
 #include <algorithm>
 #include <charconv>
+#include <iterator>
 #include <map>
 #include <mutex>
 #include <set>
 
 #include "base/log.h"
+#include "base/text/strings.h"
 #include "broker/metadata/topic_name.h"
 #include "command/command.h"
 #include "command/help.h"
@@ -19,6 +21,7 @@
 #include "datadir/named_paths.h"
 #include "datadir/rendering.h"
 #include "datadir/session_clock.h"
+#include "datadir/volume_entries.h"
 #include "offline/backup/backup_manifest.h"
 #include "offline/backup/cluster_backup.h"
 #include "offline/backup/orphaned_transactions.h"
@@ -85,7 +88,14 @@ std::vector<BackedUpFile> locate_files(const BackupManifest& manifest) {
 std::optional<TopicPartition> topic_partition_of(const BackedUpFile& file) {
   const auto name = storage::parse_partition_directory(file.directory);
   if (!name || file.directory == kMetadataPartition) return std::nullopt;
+  // A stray directory is not the partition whose name it has.
+  if (name->kind != storage::PartitionDirectoryName::Kind::current) return std::nullopt;
   return name->partition;
+}
+
+// Backups of earlier releases may hold a readable lost+found or .snapshot, which the target may have too.
+bool is_of_volume(const BackedUpFile& file) {
+  return std::ranges::any_of(split_at(file.path, '/'), is_volume_entry);
 }
 
 // The broker keeps the files of an unfinished repair in such a directory.
@@ -155,6 +165,10 @@ class Restore {
     TRY(copy_files([&](const BackedUpFile& file) {
       return !may_be_member || (file.path != storage::kCleanShutdown && file.path != storage::kRestoredFile);
     }));
+    if (const auto file = std::ranges::find_if(files_, is_of_volume); file != files_.end()) {
+      warn(fmt::format("skipped the files that belong to the old volume, such as {}",
+                       io::join(backup_, file->entry->name)));
+    }
     TRY(lower_checkpoints());
     return may_be_member ? copy_clean_shutdowns_without_epoch() : Result<void>();
   }
@@ -236,11 +250,7 @@ class Restore {
   // The targets themselves stay, because they may have existed before, with an owner of their own.
   Error remove_partial_copy(const Error& why) {
     std::vector<io::Path> created;
-    for (const io::Path& target : targets_) {
-      const auto entries = fs_.list(target);
-      if (!entries) continue;
-      for (const io::DirectoryEntry& entry : *entries) created.push_back(io::join(target, entry.name));
-    }
+    for (const io::Path& target : targets_) std::ranges::move(own_paths_in(fs_, target), std::back_inserter(created));
     return undo(fs_, created, why);
   }
 
@@ -334,7 +344,7 @@ class Restore {
     std::map<io::Path, io::Path> directories;  // from copy to source; parents sort first
     ByteCount total{0};
     for (const BackedUpFile& file : files_) {
-      if (!is_wanted(file)) continue;
+      if (!is_wanted(file) || is_of_volume(file)) continue;
       wanted.push_back(&file);
       total += file.entry->size;
       for (std::string_view parent = io::parent_of(file.path); parent != "."; parent = io::parent_of(parent)) {
@@ -439,7 +449,7 @@ class Restore {
       copies.emplace(*topic_partition_of(file), io::join(targets_[file.log_dir], file.directory));
       originals.emplace(*topic_partition_of(file), io::join(source(file.log_dir), file.directory));
     }
-    TRY(write_missing_topic_ids(fs_, copies, origin, session_.random));
+    for (const std::string& note : TRY(write_missing_topic_ids(fs_, copies, origin, session_.random))) warn(note);
     for (const auto& [partition, copy] : copies) TRY(copy_file_modes(fs_, originals.at(partition), copy));
     TRY(restore_checkpoints());
     return lower_checkpoints();
@@ -553,6 +563,24 @@ Result<void> restore_node(cli::Session& session, Restore& restore, const std::ve
   return {};
 }
 
+// Each node's folder may be the mount point of an empty volume. Returns those that exist.
+Result<std::set<io::Path>> expect_no_cluster_at(io::FileSystem& fs, const ClusterManifest& cluster,
+                                                const std::vector<io::Path>& roots) {
+  std::set<io::Path> folders;
+  for (const ClusterNode& node : cluster.nodes) {
+    for (const io::Path& folder : node.directories_in(roots)) {
+      TRY(expect_nothing_at(fs, folder));
+      if (TRY(fs.exists(folder))) folders.insert(folder);
+    }
+  }
+  for (const io::Path& root : roots) {
+    const std::vector<io::Path> paths = own_paths_in(fs, root);
+    const auto is_folder = [&](const io::Path& path) { return folders.contains(path); };
+    if (paths.empty() || !std::ranges::all_of(paths, is_folder)) TRY(expect_nothing_at(fs, root));
+  }
+  return folders;
+}
+
 Result<int> restore_cluster(const cli::Options& options, cli::Session& session, const ClusterManifest& cluster,
                             const std::vector<io::Path>& roots) {
   io::FileSystem& fs = session.files;
@@ -563,7 +591,7 @@ Result<int> restore_cluster(const cli::Options& options, cli::Session& session, 
                                             backup, io::join(backup, cluster.nodes.front().name))};
   }
   TRY(require_directory_count(cluster.roots, roots.size()));
-  for (const io::Path& root : roots) TRY(expect_nothing_at(fs, root));
+  const std::set<io::Path> mount_points = TRY(expect_no_cluster_at(fs, cluster, roots));
   std::vector<io::Path> made;
   std::vector<std::vector<io::Path>> were_running;
   std::int64_t files = 0;
@@ -600,7 +628,11 @@ Result<int> restore_cluster(const cli::Options& options, cli::Session& session, 
     for (const io::Path& root : roots) TRY(fs.sync_directory(root));
     return {};
   };
-  if (const Result<void> restored = restore_all(); !restored) return undo(fs, made, restored.error());
+  if (const Result<void> restored = restore_all(); !restored) {
+    std::erase_if(made, [&](const io::Path& folder) { return mount_points.contains(folder); });
+    for (const io::Path& folder : mount_points) std::ranges::move(own_paths_in(fs, folder), std::back_inserter(made));
+    return undo(fs, made, restored.error());
+  }
   print_restored(options, session, files, bytes,
                  fmt::format(", for a cluster of {}", counted(std::ssize(cluster.nodes) - 1, "broker")));
   print_restore_note(session,

@@ -46,13 +46,16 @@ void carry_over_group_configs(const broker::metadata::Image& origin, const broke
 
 }  // namespace
 
-Result<void> write_missing_topic_ids(io::FileSystem& fs, const std::map<TopicPartition, io::Path>& directories,
-                                     const broker::metadata::Image* origin, Random& random) {
+Result<std::vector<std::string>> write_missing_topic_ids(io::FileSystem& fs,
+                                                         const std::map<TopicPartition, io::Path>& directories,
+                                                         const broker::metadata::Image* origin, Random& random) {
   std::map<std::string, Uuid> ids;
   std::vector<TopicPartition> without_id;
+  std::vector<std::string> warnings;
   for (const auto& [partition, directory] : directories) {
     const Result<std::optional<Uuid>> id = storage::read_partition_metadata(fs, directory);
     if (!id && id.error().code != Errc::corrupt) return id.error();
+    if (!id) warnings.push_back(fmt::format("{}; the file is written again", id.error().message()));
     if (id && *id) {
       ids.emplace(partition.topic, **id);
     } else {
@@ -63,10 +66,14 @@ Result<void> write_missing_topic_ids(io::FileSystem& fs, const std::map<TopicPar
     if (!ids.contains(partition.topic)) {
       const auto original = origin == nullptr ? nullptr : origin->topic(partition.topic);
       ids.emplace(partition.topic, original ? original->id : Uuid::random(random));
+      if (!original) {
+        warnings.push_back(fmt::format("{}: no {} has its topic id, so it gets the new id {}.", partition.topic,
+                                       storage::kPartitionMetadata, ids.at(partition.topic).to_string()));
+      }
     }
     TRY(storage::write_partition_metadata(fs, directories.at(partition), ids.at(partition.topic)));
   }
-  return {};
+  return warnings;
 }
 
 Result<TopicTakeover> TopicTakeover::open(const storage::LogEnvironment& environment, storage::LogManager& logs,

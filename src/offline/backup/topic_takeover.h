@@ -27,9 +27,11 @@
 namespace cordwood::offline {
 
 // Writes partition.metadata into each directory that has no readable one. The id is that of another partition of the
-// topic, else the one that `origin` (which may be null) has for the name, else a random one.
-Result<void> write_missing_topic_ids(io::FileSystem& fs, const std::map<TopicPartition, io::Path>& directories,
-                                     const broker::metadata::Image* origin, Random& random);
+// topic, else the one that `origin` (which may be null) has for the name, else a random one. Returns a warning for
+// each malformed file and each new id.
+Result<std::vector<std::string>> write_missing_topic_ids(io::FileSystem& fs,
+                                                         const std::map<TopicPartition, io::Path>& directories,
+                                                         const broker::metadata::Image* origin, Random& random);
 
 class TopicTakeover {
  public:

@@ -19,6 +19,7 @@
 #include "offline/opened_logs.h"
 #include "offline/replica/membership.h"
 #include "offline/replica/replica_faults.h"
+#include "offline/time_option.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
 #include "storage/index/lookup_trace.h"
@@ -392,20 +393,16 @@ Result<int> explain_directory(const Options& options, Session& outer) {
   }
   if (options.words().size() < 2) return Error{Errc::invalid, "no directory was given"};
   const auto config = options.value("config");
-  const auto at = options.value("at");
   const auto offset = options.long_value("offset");
-  if (!config || !at) return Error{Errc::invalid, "an option was given twice"};
+  if (!config) return Error{Errc::invalid, "an option was given twice"};
   if (!offset) return Error{Errc::invalid, offset.error().message};
-  const auto timestamp = options.value("timestamp");
-  if (!timestamp) return Error{Errc::invalid, "an option was given twice"};
   LookupTarget target;
   if (*offset) target.offset = Offset{**offset};
-  if (*timestamp) target.timestamp = TRY(parse_time(**timestamp, outer.clock.now()));
+  target.timestamp = TRY(read_time_option(options, "timestamp", "explain", outer));
   if (what == "lookup" && target.offset.has_value() == target.timestamp.has_value()) {
     return Error{Errc::invalid, "explain lookup requires either --offset or --timestamp, but not both"};
   }
-  std::optional<TimestampMs> told;
-  if (*at) told = TRY(parse_time(**at, outer.clock.now()));
+  const std::optional<TimestampMs> told = TRY(read_time_option(options, "at", "explain", outer));
   const ExplainClock clock(outer.clock, told);
   io::OverlayFileSystem overlay(outer.files, clock);
   Session session{clock,     outer.random,   overlay,           outer.in,      outer.out,

@@ -20,6 +20,9 @@
 #include "datadir/named_paths.h"
 #include "datadir/rendering.h"
 #include "datadir/session_clock.h"
+#include "datadir/token_file_name.h"
+#include "datadir/unserved_partitions.h"
+#include "datadir/volume_entries.h"
 #include "offline/check/partition_repair.h"
 #include "offline/check/repair_report.h"
 #include "offline/file_copy.h"
@@ -204,8 +207,7 @@ class Repair {
       return Error{Errc::invalid,
                    "--output requires a single log directory, or partitions of "
                    "a single log directory"};
-    if (TRY(fs_.exists(to)) && !TRY(fs_.list(to)).empty())
-      return Error{Errc::exists, fmt::format("{} is not empty", to)};
+    TRY(expect_nothing_at(fs_, to));
     Place& place = places_.front();
     ByteCount total;
     const std::vector<io::Path> roots = place.is_whole ? std::vector{place.log_dir} : place.partitions;
@@ -223,13 +225,14 @@ class Repair {
 
   Result<ByteCount> size_below(const io::Path& directory, Inside inside, std::string_view suffix = {}) {
     ByteCount size;
-    for (const io::DirectoryEntry& entry : TRY(fs_.list(directory))) {
+    for (const io::DirectoryEntry& entry : TRY(list_own_entries(fs_, directory))) {
       const io::Path path = io::join(directory, entry.name);
       if (entry.kind == io::DirectoryEntry::Kind::file) {
         const io::FileStatus status = TRY(fs_.status(path));
         if (entry.name.ends_with(suffix)) size += status.size;
       } else if (may_enter(entry, inside)) {
-        size += TRY(size_below(path, Inside::partition, suffix));
+        // The size only scales the progress bar, and the copy reports a folder that cannot be read.
+        if (const Result<ByteCount> below = size_below(path, Inside::partition, suffix)) size += *below;
       }
     }
     return size;
@@ -237,8 +240,11 @@ class Repair {
 
   Result<void> copy_tree(const io::Path& from, const io::Path& to, Inside inside, Progress& progress) {
     if (!TRY(fs_.exists(to))) TRY(create_directory_like(fs_, from, to));
-    for (const io::DirectoryEntry& entry : TRY(fs_.list(from))) {
+    for (const io::DirectoryEntry& entry : TRY(list_own_entries(fs_, from))) {
       if (session_.interrupted) return Error{Errc::closed, "interrupted: the copy is incomplete"};
+      TRY(expect_reachable(from, entry));
+      if (inside == Inside::log_dir && skips_in_copy(session_, "repair", from, entry)) continue;
+      if (inside == Inside::log_dir && entry.name == kInspectorTokenFile) continue;
       const io::Path source = io::join(from, entry.name);
       const io::Path target = io::join(to, entry.name);
       if (may_enter(entry, inside)) {
@@ -297,7 +303,9 @@ class Repair {
     Progress progress(session_, "check", total);
     for (const io::Path& partition : place.partitions) {
       if (session_.interrupted) return Error{Errc::closed, "interrupted: the remaining partitions were not checked"};
-      const Result<void> mended = mend_partition(place, partition, data, checkpoints, progress);
+      const Result<void> mended = is_stray_or_deleted(io::file_name(partition))
+                                      ? repair_unserved(place, partition, progress)
+                                      : mend_partition(place, partition, data, checkpoints, progress);
       if (!mended) report_.fail(partition, mended.error());
     }
     progress.clear();
@@ -522,6 +530,18 @@ class Repair {
     return {};
   }
 
+  // The checkpoints, topic id and other replicas are those of the served partition that has the same name.
+  Result<void> repair_unserved(const Place& place, const io::Path& directory, Progress& progress) {
+    DataDirectory no_metadata;
+    no_metadata.image = std::make_shared<const broker::metadata::Image>();
+    std::map<std::string, CheckpointState> no_checkpoints;
+    std::map<TopicPartition, Offset> served_ends = std::exchange(log_ends_, {});
+    Result<void> repaired =
+        mend_partition({place.log_dir, false, {directory}}, directory, no_metadata, no_checkpoints, progress);
+    log_ends_ = std::move(served_ends);
+    return repaired;
+  }
+
   // A plan wants a log that is closed cleanly. What a killed broker has not finished is for the next start, and no
   // damage.
   Result<bool> was_only_killed(const Place& place, const PartitionRepair& plan) {
@@ -602,7 +622,12 @@ class Repair {
         io::Path candidate = io::join(all, fmt::format("{:06}", number));
         if (!TRY(fs_.exists(candidate))) quarantine_root_ = std::move(candidate);
       }
-      TRY(create_directory_like(fs_, log_dir, *quarantine_root_));
+      // Beside the root of a volume, the broker's user often cannot write.
+      if (const Result<void> created = create_directory_like(fs_, log_dir, *quarantine_root_); !created) {
+        quarantine_root_.reset();
+        return Error{created.error().code,
+                     created.error().message() + ". Choose another place for the originals with --quarantine"};
+      }
       TRY(fs_.sync_directory(all));
       report_.add(place.log_dir, fmt::format("the original files are saved in {}", *quarantine_root_),
            [&](JsonLine& line) { line.text("action", "quarantine").text("path", *quarantine_root_); });

@@ -16,6 +16,7 @@
 #include "datadir/data_directory.h"
 #include "datadir/named_paths.h"
 #include "datadir/rendering.h"
+#include "datadir/unserved_partitions.h"
 #include "offline/check/missing_records.h"
 #include "offline/check/start_forecast.h"
 #include "offline/check/trial_start.h"
@@ -339,7 +340,12 @@ class Verify {
     VerifyTask task{directory, std::move(only_file), {}};
     task.context.is_in_use = facts.is_in_use;
     task.checkpoints = facts.checkpoints;
-    const Checkpoints& checkpoints = *facts.checkpoints;
+    if (is_stray_or_deleted(io::file_name(directory))) {
+      Checkpoints without_offsets;
+      without_offsets.has_clean_shutdown = facts.checkpoints->has_clean_shutdown;
+      task.checkpoints = std::make_shared<const Checkpoints>(std::move(without_offsets));
+    }
+    const Checkpoints& checkpoints = *task.checkpoints;
     task.context.last_stop = checkpoints.has_clean_shutdown ? storage::StopKind::clean : storage::StopKind::unclean;
     task.context.depth = options_.has("deep") ? storage::CheckDepth::records : storage::CheckDepth::batches;
     task.context.bytes_done = &bytes_done_;

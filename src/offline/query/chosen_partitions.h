@@ -18,7 +18,7 @@ struct ChosenPartitions {
 };
 
 // `words` holds a directory, then topics or partitions. Prints warnings to stderr, prefixed with `command`.
-// Errors: those of open_data_directory() and choose().
+// Errors: those of open_data_directory() and choose_to_read().
 Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view command,
                                      const std::vector<std::string>& words);
 

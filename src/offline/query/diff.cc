@@ -13,6 +13,7 @@
 #include "datadir/data_directory.h"
 #include "datadir/record_walk.h"
 #include "datadir/rendering.h"
+#include "datadir/unserved_partitions.h"
 #include "offline/progress.h"
 #include "storage/cleaner/key_hash.h"
 
@@ -119,6 +120,20 @@ class DiffStream {
   bool has_failed_ = false;
 };
 
+// Identifies the two directories that are compared with each other.
+struct DiffKey {
+  TopicPartition partition;
+  std::string directory;  // the name of an unserved directory inside a log directory; otherwise empty
+  auto operator<=>(const DiffKey&) const = default;
+
+  std::string to_string() const { return directory.empty() ? partition.to_string() : directory; }
+  void add_to(JsonLine& line) const {
+    line.text("topic", partition.topic).number("partition", partition.partition.value);
+    if (!directory.empty()) line.text("directory", directory);
+  }
+};
+using DiffPair = std::pair<const PartitionOnDisk*, const PartitionOnDisk*>;
+
 struct Difference {
   Offset offset;
   std::string what;
@@ -180,8 +195,8 @@ class Comparison {
       : session_(session), hasher_(session.random), bytes_(bytes), limit_(limit), json_(json) {}
 
   // Partitions are compared side by side and told in their order. Answers whether anything differs.
-  bool run(const std::map<TopicPartition, std::pair<const PartitionOnDisk*, const PartitionOnDisk*>>& pairs) {
-    std::vector<std::pair<TopicPartition, std::pair<const PartitionOnDisk*, const PartitionOnDisk*>>> work(pairs.begin(), pairs.end());
+  bool run(const std::map<DiffKey, DiffPair>& pairs) {
+    std::vector<std::pair<DiffKey, DiffPair>> work(pairs.begin(), pairs.end());
     std::vector<PartitionDifference> results(work.size());
     ByteCount total;
     for (const auto& [partition, pair] : work) total += pair.first->size() + pair.second->size();
@@ -208,7 +223,7 @@ class Comparison {
   bool is_complete() const { return is_complete_; }  // all of both sides could be read
 
  private:
-  void tell(const TopicPartition& partition, const PartitionDifference& result) {
+  void tell(const DiffKey& partition, const PartitionDifference& result) {
     for (const std::string& warning : result.warnings) session_.err.print("cordwood diff: skipped: {}\n", warning);
     for (const auto& [name, damaged] : {std::pair("A", result.damaged_a), std::pair("B", result.damaged_b)}) {
       if (damaged > ByteCount{0}) {
@@ -219,7 +234,7 @@ class Comparison {
       if (json_) {
         std::string out;
         JsonLine line(out);
-        line.text("topic", partition.topic).number("partition", partition.partition.value);
+        partition.add_to(line);
         line.number("offset", difference.offset.value).text("says", difference.what);
         line.end();
         session_.out.write(out);
@@ -240,28 +255,54 @@ class Comparison {
   bool is_complete_ = true;
 };
 
+// Enters one side's directories into `pairs`. A comparison of all topics includes the stray directories, as a backup
+// does.
+Result<void> add_diff_side(Session& session, const DataDirectory& data, ReadChoice chosen, bool is_everything,
+                           const PartitionOnDisk* DiffPair::*side, std::map<DiffKey, DiffPair>& pairs) {
+  using Kind = storage::PartitionDirectoryName::Kind;
+  for (const PartitionOnDisk* partition : chosen.skipped) {
+    if (is_everything && partition->kind == Kind::stray) {
+      chosen.partitions.push_back(partition);
+    } else {
+      session.err.print("cordwood diff: {}\n", describe_skipped(*partition));
+    }
+  }
+  for (const PartitionOnDisk* partition : chosen.partitions) {
+    DiffKey key{partition->partition, {}};
+    if (partition->kind != Kind::current && data.log_dirs[partition->log_dir].is_whole) {
+      key.directory = io::file_name(partition->directory);
+    }
+    const PartitionOnDisk*& entered = pairs[key].*side;
+    if (entered != nullptr && entered != partition) {
+      return Error{Errc::invalid, fmt::format("{} and {} are the same partition. Pass only one of them",
+                                              entered->directory, partition->directory)};
+    }
+    entered = partition;
+  }
+  return {};
+}
+
 Result<int> diff_directories(const Options& options, Session& session) {
   if (options.words().size() < 2) return Error{Errc::invalid, "expected two directories to compare"};
   auto limit = options.long_value("limit");
   if (!limit) return Error{Errc::invalid, limit.error().message};
   const std::vector<std::string> choices(options.words().begin() + 2, options.words().end());
-  std::map<TopicPartition, std::pair<const PartitionOnDisk*, const PartitionOnDisk*>> pairs;
+  std::map<DiffKey, DiffPair> pairs;
   const DataDirectory a = TRY(open_data_directory(session.files, options.words()[0]));
   const DataDirectory b = TRY(open_data_directory(session.files, options.words()[1]));
+  for (const DataDirectory* side : {&a, &b}) {
+    for (const std::string& warning : side->warnings) session.err.print("cordwood diff: {}\n", warning);
+  }
   // Each choice by itself: one that a side has not says nothing about the others.
   std::vector<std::vector<std::string>> each;
   for (const std::string& choice : choices) each.push_back({choice});
   if (each.empty()) each.emplace_back();
   for (const std::vector<std::string>& choice : each) {
-    const auto in_a = choose(a, choice);
-    const auto in_b = choose(b, choice);
+    const auto in_a = choose_to_read(a, choice);
+    const auto in_b = choose_to_read(b, choice);
     if (!in_a && !in_b) return in_a.error();
-    if (in_a) {
-      for (const PartitionOnDisk* partition : *in_a) pairs[partition->partition].first = partition;
-    }
-    if (in_b) {
-      for (const PartitionOnDisk* partition : *in_b) pairs[partition->partition].second = partition;
-    }
+    if (in_a) TRY(add_diff_side(session, a, *in_a, choice.empty(), &DiffPair::first, pairs));
+    if (in_b) TRY(add_diff_side(session, b, *in_b, choice.empty(), &DiffPair::second, pairs));
   }
   // A partition that the other side has not at all is one line, and not one for each record.
   const std::size_t one_sided = std::erase_if(pairs, [&](const auto& entry) {
@@ -271,7 +312,8 @@ Result<int> diff_directories(const Options& options, Session& session) {
     if (options.has("json")) {
       std::string out;
       JsonLine line(out);
-      line.text("topic", partition.topic).number("partition", partition.partition.value).text("says", says);
+      partition.add_to(line);
+      line.text("says", says);
       line.end();
       session.out.write(out);
     } else {
@@ -301,7 +343,7 @@ extern const cli::Command diff_command{
     .name = "diff",
     .summary = "compare the records in two directories",
     .details = "Records are compared offset by offset: timestamp, key, value and headers. Batching and compression "
-               "only matter with --bytes.\n"
+               "only matter with --bytes. Without TOPIC, stray directories are compared too.\n"
                "The exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison could not be "
                "completed.",
     .grammar = &kDiffGrammar,

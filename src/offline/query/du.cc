@@ -6,6 +6,7 @@
 #include "command/help.h"
 #include "datadir/data_directory.h"
 #include "datadir/rendering.h"
+#include "datadir/volume_entries.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -65,7 +66,7 @@ ByteCount& du_place(DuSizes& sizes, std::string_view name, bool directory_leaves
 }
 
 void du_add_files(io::FileSystem& fs, const io::Path& directory, bool leaves, DuSizes& sizes, std::vector<std::string>& warnings) {
-  const auto entries = fs.list(directory);
+  const auto entries = list_own_entries(fs, directory);
   if (!entries) {
     warnings.push_back(entries.error().message());
     return;
@@ -86,7 +87,7 @@ void du_add_files(io::FileSystem& fs, const io::Path& directory, bool leaves, Du
 // What lies in a log directory beside its partitions: a few small files of the broker, and whatever somebody has put there.
 ByteCount du_beside(io::FileSystem& fs, const io::Path& log_dir, std::vector<std::string>& warnings) {
   DuSizes sizes;
-  const auto entries = fs.list(log_dir);
+  const auto entries = list_own_entries(fs, log_dir);
   if (!entries) return {};
   for (const io::DirectoryEntry& entry : *entries) {
     const io::Path path = io::join(log_dir, entry.name);

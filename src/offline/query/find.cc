@@ -14,6 +14,7 @@
 #include "offline/query/record_printer.h"
 #include "offline/query/segment_extract.h"
 #include "offline/replica/membership.h"
+#include "offline/time_option.h"
 #include "record/record_walk.h"
 
 namespace cordwood::offline {
@@ -75,7 +76,7 @@ constexpr cli::OptionSpec kFindOptions[] = {
      .default_text = "text",
      .choices = kFindByteForms},
     {.name = "no-decode", .help = "do not decode the records of internal topics"},
-    {.name = "verbatim", .help = "with --format csv or raw: do not escape formulas or control characters"},
+    {.name = "verbatim", .help = "with --format csv or raw: do not escape formulas, binary data or control characters"},
     {.name = "to",
      .argument = "DIR",
      .help = "with --format segment: directory to create the partition directories in"},
@@ -120,8 +121,7 @@ Result<ByteVector> find_key(const std::string& text, ByteForm form) {
   return to_vector(as_bytes(text));
 }
 
-Result<FindWish> find_wish(const Options& options, const Session& session) {
-  const TimestampMs now = session.clock.now();
+Result<FindWish> find_wish(const Options& options, Session& session) {
   FindWish wish;
   RecordFilter& filter = wish.filter;
   const auto text = [&](const char* name) { return find_asked(options.value(name)); };
@@ -143,8 +143,8 @@ Result<FindWish> find_wish(const Options& options, const Session& session) {
     wanted.name = header.substr(0, equals);
     if (equals != std::string::npos) wanted.value = header.substr(equals + 1);
   }
-  if (const auto time = TRY(text("from-time"))) filter.from_time = TRY(parse_time(*time, now));
-  if (const auto time = TRY(text("to-time"))) filter.end_time = TRY(parse_time(*time, now));
+  filter.from_time = TRY(read_time_option(options, "from-time", "find", session));
+  filter.end_time = TRY(read_time_option(options, "to-time", "find", session));
   if (const auto offset = TRY(number("from-offset"))) filter.offsets.from = Offset{*offset};
   if (const auto offset = TRY(number("to-offset"))) filter.offsets.end = Offset{*offset};
   filter.producer_id = TRY(number("producer-id"));
@@ -165,6 +165,7 @@ Result<FindWish> find_wish(const Options& options, const Session& session) {
   wish.print.values = TRY(find_form(options, "values"));
   wish.print.decode_internal = !options.has("no-decode");
   wish.print.guard_formulas = !options.has("verbatim");
+  wish.print.escape_binary = !options.has("verbatim");
   wish.print.for_terminal = session.out.is_terminal() && !options.has("verbatim");
   wish.verbatim = options.has("verbatim") && (format == "csv" || format == "raw");
   wish.to = TRY(text("to")).value_or("");
@@ -180,6 +181,7 @@ struct FindPart {
   std::int64_t found = 0;
   std::int64_t deleted = 0;               // the first so many lie below the log start
   std::vector<std::int64_t> uncommitted;  // ascending: which of the records found are aborted or open, counted from 0
+  std::vector<CsvLimits> csv_limits;      // of each record in `text`, with --format csv
   std::vector<Damage> damage;
   std::optional<Error> error;
 };
@@ -229,7 +231,9 @@ class FindWork {
       if (wish_.as_segment) {
         if (header != nullptr) extract.add(*header, record);
       } else if (!wish_.count_only) {
-        print_record(part.text, wish_.print, piece.partition->partition, header, record, *outcome);
+        const CsvLimits limits =
+            print_record(part.text, wish_.print, piece.partition->partition, header, record, *outcome);
+        if (wish_.print.form == RecordForm::csv) part.csv_limits.push_back(limits);
         part.ends.push_back(part.text.size());
       }
       return record::Walk::go_on;
@@ -273,6 +277,10 @@ class FindOutput {
     found_ += wanted;
     deleted_ += std::min(wanted, part.deleted);
     uncommitted_ += std::ranges::lower_bound(part.uncommitted, wanted) - part.uncommitted.begin();
+    if (std::ssize(part.csv_limits) > wanted) part.csv_limits.resize(static_cast<std::size_t>(wanted));
+    binary_keys_ += std::ranges::count_if(part.csv_limits, &CsvLimits::has_binary_key);
+    binary_values_ += std::ranges::count_if(part.csv_limits, &CsvLimits::has_binary_value);
+    with_headers_ += std::ranges::count_if(part.csv_limits, &CsvLimits::has_headers);
     if (wish_.as_segment) {
       for (std::size_t i = 0; i < part.ends.size(); ++i) {
         const std::size_t start = i == 0 ? 0 : part.ends[i - 1];
@@ -320,12 +328,26 @@ class FindOutput {
           "cordwood find: this includes {} of aborted or open transactions; use --committed to exclude them\n",
           counted(uncommitted_, "record"));
     }
+    warn_of_csv_limits();
     if (damaged_ > ByteCount{0})
       session_.err.print("cordwood find: {} bytes in total could not be read as batches\n", damaged_);
     return plan.is_complete() && !has_failed_ ? 0 : 2;
   }
 
  private:
+  void warn_of_csv_limits() {
+    for (const auto& [part, count] : {std::pair("key", binary_keys_), std::pair("value", binary_values_)}) {
+      if (count == 0) continue;
+      session_.err.print("cordwood find: {} a {} that is not UTF-8 text, {}; use --{}s base64 to encode all {}s\n",
+                         counted(count, "record has", "records have"), part,
+                         wish_.print.escape_binary ? "which is written with \\xNN escapes" : "so the output is binary",
+                         part, part);
+    }
+    if (with_headers_ == 0) return;
+    session_.err.print("cordwood find: CSV omits the headers of {}; use --json to export them\n",
+                       counted(with_headers_, "record"));
+  }
+
   void tell_damage(const Piece& piece, const FindPart& part) {
     if (part.damage.empty() && !part.error) return;
     progress_.clear();
@@ -347,6 +369,9 @@ class FindOutput {
   std::int64_t found_ = 0;
   std::int64_t deleted_ = 0;
   std::int64_t uncommitted_ = 0;
+  std::int64_t binary_keys_ = 0;
+  std::int64_t binary_values_ = 0;
+  std::int64_t with_headers_ = 0;
   ByteCount damaged_{0};
   bool headed_ = false;
   bool has_failed_ = false;
@@ -358,6 +383,12 @@ Result<int> find_records(const Options& options, Session& session) {
   if (wish.limit && *wish.limit <= 0) return 0;
   const ChosenPartitions chosen = TRY(open_chosen(session, "find", options.words()));
   if (wish.as_segment) {
+    // Their batches would end up in one log.
+    const auto twice = std::ranges::adjacent_find(chosen.partitions, {}, &PartitionOnDisk::partition);
+    if (twice != chosen.partitions.end()) {
+      return Error{Errc::invalid, fmt::format("{} and {} are the same partition. Extract them one at a time",
+                                              twice[0]->directory, twice[1]->directory)};
+    }
     std::vector<TopicPartition> copied;
     for (const PartitionOnDisk* partition : chosen.partitions) copied.push_back(partition->partition);
     for (const std::string& warning :
@@ -369,6 +400,10 @@ Result<int> find_records(const Options& options, Session& session) {
   Progress progress(session, "find", plan.total());
   FindOutput output(wish, session, progress);
   TransactionOutcomes outcomes(session.files, wish.filter.offsets.from, session.interrupted);
+  if (wish.filter.from_time) {
+    plan.skip_older_than(*wish.filter.from_time);
+    outcomes.skip_older_than(*wish.filter.from_time);
+  }
   for_each_piece(plan, walking_threads(), session.interrupted, FindWork(wish, outcomes),
                  [&](const Piece& piece, FindPart part) { return output.take(piece, std::move(part)); });
   const int code = TRY(output.finish(plan));
@@ -399,7 +434,7 @@ extern const cli::Command find_command{
         "Regular expressions (RE2) match UTF-8 characters, or bytes if they contain an escape from \\x80 to "
         "\\xff.\n"
         "In CSV output, a null is an empty field without quotes, and text that a spreadsheet would run as a "
-        "formula gets a leading apostrophe.",
+        "formula gets a leading apostrophe. Data that is not UTF-8 text is escaped, and headers are omitted.",
     .grammar = &kFindGrammar,
     .run = run_find,
 };

@@ -1,6 +1,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <set>
+
 #include "offline/offline_testing.h"
 #include "datadir/record_walk.h"
 #include "storage/segment/segment_file_name.h"
@@ -111,6 +113,30 @@ TEST(Find, SurvivesEveryFlippedByte) {
     EXPECT_EQ(run.code, 0);
     EXPECT_LE(std::stoi(run.out), 67) << "byte " << i;
     EXPECT_GE(std::stoi(run.out), 40) << "byte " << i;
+  }
+}
+
+TEST(Find, FindsTheSameByTimeWithAndWithoutIndexes) {
+  for (const char* golden : {"rolled-size", "transactions", "legacy-after"}) {
+    io::MemFileSystem indexed;
+    io::MemFileSystem plain;
+    load_golden(indexed, golden);
+    load_golden(plain, golden);
+    for (const auto& [path, content] : files_below(plain, "/data")) {
+      if (path.ends_with(".timeindex")) plain.remove_file(path).value();
+    }
+    std::set<std::int64_t> times;
+    for (const auto& [path, content] : files_below(indexed, "/data")) {
+      for (std::size_t at = 0; path.ends_with(".timeindex") && at + 12 <= content.size(); at += 12) {
+        const auto time = load_be<std::int64_t>(as_bytes(content), at);
+        times.insert({time, time + 1});
+      }
+    }
+    EXPECT_FALSE(times.empty()) << golden;
+    for (const std::int64_t time : times) {
+      const std::vector<std::string> words{"/data", "--from-time=" + std::to_string(time)};
+      EXPECT_EQ(run_command(find_command, words, indexed).out, run_command(find_command, words, plain).out) << golden;
+    }
   }
 }
 

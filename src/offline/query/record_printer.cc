@@ -1,8 +1,6 @@
 #include "offline/query/record_printer.h"
 
-#include <algorithm>
-#include <charconv>
-
+#include "command/spreadsheet.h"
 #include "datadir/internal_records.h"
 #include "record/control_record.h"
 #include "storage/log/retention.h"
@@ -57,26 +55,13 @@ std::string control_name(const record::RecordView& record) {
   return key ? record::to_string(key->type) : "unreadable";
 }
 
-bool is_decimal_number(std::string_view text) {
-  if (text.starts_with('+') || text.starts_with('-')) text.remove_prefix(1);
-  if (text.empty() || text.front() < '0' || text.front() > '9') return false;
-  double value = 0;
-  return std::from_chars(text.data(), text.data() + text.size(), value).ptr == text.data() + text.size();
-}
-
-// Spreadsheets evaluate such a cell even if it is quoted (CWE-1236). Leading apostrophes are skipped, so that a reader
-// can undo the guard: remove one apostrophe from each field for which this function is true.
-bool looks_like_formula(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of("' \t\r\n"), text.size()));
-  return !text.empty() && std::string_view("=+-@").contains(text.front()) && !is_decimal_number(text);
-}
-
-void csv_text(std::string& out, const PrintSettings& settings, std::string_view text) {
+void csv_text(std::string& out, const PrintSettings& settings, std::string_view text, bool is_escaped = false) {
   out += '"';
-  if (settings.guard_formulas && looks_like_formula(text)) out += '\'';
+  if (settings.guard_formulas && cli::looks_like_formula(text)) out += '\'';
+  is_escaped = is_escaped || settings.for_terminal;
   std::string escaped;
-  if (settings.for_terminal) append_escaped(escaped, as_bytes(text));
-  for (const char c : settings.for_terminal ? std::string_view(escaped) : text) {
+  if (is_escaped) append_escaped(escaped, as_bytes(text));
+  for (const char c : is_escaped ? std::string_view(escaped) : text) {
     if (c == '"') out += '"';
     out += c;
   }
@@ -84,15 +69,38 @@ void csv_text(std::string& out, const PrintSettings& settings, std::string_view 
 }
 
 // A null is a field without quotes, and an empty value is "". PostgreSQL's COPY uses the same convention.
-void csv_bytes(std::string& out, const PrintSettings& settings, ByteForm form, std::optional<BytesView> bytes) {
-  if (!bytes) return;
+// Returns true if a text form was requested for bytes that are not text.
+bool csv_bytes(std::string& out, const PrintSettings& settings, ByteForm form, std::optional<BytesView> bytes) {
+  if (!bytes) return false;
   if (form == ByteForm::text || form == ByteForm::json) {
-    csv_text(out, settings, as_text(*bytes));
-    return;
+    const std::string_view text = as_text(*bytes);
+    const bool is_binary = text.contains('\0') || !is_utf8(text);
+    csv_text(out, settings, text, is_binary && settings.escape_binary);
+    return is_binary;
   }
   out += '"';
   append_bytes(out, form, bytes);
   out += '"';
+  return false;
+}
+
+CsvLimits print_csv(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
+                    const record::BatchHeader* batch, const record::RecordView& record,
+                    const std::optional<std::string>& decoded) {
+  CsvLimits limits{.has_headers = !record.headers.empty()};
+  csv_text(out, settings, partition.topic);
+  fmt::format_to(std::back_inserter(out), ",{},{},{},", partition.partition, record.offset, record.timestamp);
+  if (batch != nullptr && batch->has_producer_id()) fmt::format_to(std::back_inserter(out), "{}", batch->producer_id);
+  out += ',';
+  limits.has_binary_key = csv_bytes(out, settings, settings.keys, record.key);
+  out += ',';
+  if (decoded) {
+    csv_text(out, settings, *decoded);
+  } else {
+    limits.has_binary_value = csv_bytes(out, settings, settings.values, record.value);
+  }
+  out += '\n';
+  return limits;
 }
 
 void print_text(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
@@ -174,8 +182,8 @@ void print_json(std::string& out, const PrintSettings& settings, const TopicPart
 
 std::string_view csv_heading() { return "topic,partition,offset,timestamp_ms,producer_id,key,value\n"; }
 
-void print_record(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
-                  const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome) {
+CsvLimits print_record(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
+                       const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome) {
   const bool control = batch != nullptr && batch->is_control();
   std::optional<std::string> decoded;
   if (settings.decode_internal && !control && settings.form != RecordForm::raw) {
@@ -184,24 +192,12 @@ void print_record(std::string& out, const PrintSettings& settings, const TopicPa
   switch (settings.form) {
     case RecordForm::text:
       print_text(out, settings, partition, batch, record, outcome, decoded);
-      return;
+      break;
     case RecordForm::json:
       print_json(out, settings, partition, batch, record, outcome, decoded);
-      return;
+      break;
     case RecordForm::csv:
-      csv_text(out, settings, partition.topic);
-      fmt::format_to(std::back_inserter(out), ",{},{},{},", partition.partition, record.offset, record.timestamp);
-      if (batch != nullptr && batch->has_producer_id()) fmt::format_to(std::back_inserter(out), "{}", batch->producer_id);
-      out += ',';
-      csv_bytes(out, settings, settings.keys, record.key);
-      out += ',';
-      if (decoded) {
-        csv_text(out, settings, *decoded);
-      } else {
-        csv_bytes(out, settings, settings.values, record.value);
-      }
-      out += '\n';
-      return;
+      return print_csv(out, settings, partition, batch, record, decoded);
     case RecordForm::raw:
       if (record.value && settings.for_terminal) {
         append_for_terminal(out, as_text(*record.value));
@@ -209,8 +205,9 @@ void print_record(std::string& out, const PrintSettings& settings, const TopicPa
         out += as_text(*record.value);
       }
       out += '\n';
-      return;
+      break;
   }
+  return {};
 }
 
 }  // namespace cordwood::offline

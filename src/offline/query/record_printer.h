@@ -20,11 +20,19 @@ struct PrintSettings {
   bool decode_internal = true;  // records of internal topics as what they say
   bool guard_formulas = true;   // CSV: put ' before text that a spreadsheet would evaluate
   bool for_terminal = false;    // CSV and raw: escape control characters, as the other forms always do
+  bool escape_binary = true;    // CSV: escape a key or value that has NUL or is not UTF-8, so that the file stays text
+};
+
+// The parts of a record that its CSV line does not show as they are. All are false for the other forms.
+struct CsvLimits {
+  bool has_binary_key = false;
+  bool has_binary_value = false;
+  bool has_headers = false;
 };
 
 std::string_view csv_heading();
 // `batch` is null for messages of the formats before batches.
-void print_record(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
-                  const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome);
+CsvLimits print_record(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
+                       const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome);
 
 }  // namespace cordwood::offline

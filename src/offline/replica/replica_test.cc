@@ -416,6 +416,11 @@ TEST_F(MemberTools, CopyAClustersControllerLastAndRestoreAllNodesOrNone) {
   const auto lock = fs_.lock("/c/broker-1/.lock").value();
   fs_.remove_directory_tree("/c/broker-1/g-size-0").value();
 
+  // Any of these may be the root of a volume.
+  for (const std::string root : {"/c", "/saved", "/back", "/back/broker-1", "/volumes", "/volumes/broker-1"}) {
+    put_file(fs_, root + "/lost+found/#12", "x");
+  }
+
   EXPECT_THAT(succeed(backup_command, {"/c", "/saved"}).out, testing::ContainsRegex("broker-1: .*\ncontroller: "));
   succeed(backup_command, {"--verify", "/saved"});
   succeed(restore_command, {"/saved", "/back"});
@@ -427,6 +432,9 @@ TEST_F(MemberTools, CopyAClustersControllerLastAndRestoreAllNodesOrNone) {
   EXPECT_THAT(run(backup_command, {"--verify", "/saved"}).out, HasSubstr("controller/0/meta.properties: the size"));
   EXPECT_EQ(run(restore_command, {"/saved", "/failed"}).code, 1);
   EXPECT_TRUE(fs_.list("/failed").value().empty());
+  const auto volumes = files_below(fs_, "/volumes");
+  EXPECT_THAT(run(restore_command, {"/saved", "/volumes"}).err, HasSubstr("the partial copy was deleted"));
+  EXPECT_EQ(files_below(fs_, "/volumes"), volumes);
   put_file(fs_, io::join("/saved", kClusterManifest),
            R"({"cordwood_cluster_backup":1,"roots":1,"nodes":[{"name":"../x","roots":[0]},)"
            R"({"name":"controller","roots":[0]}]})");
