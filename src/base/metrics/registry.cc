@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
+#include "base/metrics/recent_quantiles.h"
 #include "base/metrics/text_writer.h"
 
 namespace cordwood::metrics {
@@ -34,7 +36,7 @@ void Counter::write(TextWriter& writer) const {
   write_family(writer, "counter");
   for (std::size_t series = 0; series < series_count(); ++series) {
     const std::uint64_t total = value(series);
-    if (total > 0 || !has_labels()) writer.sample(labels_of(series), total);
+    if (total > 0 || !has_labels() || printed_from_zero_.contains(series)) writer.sample(labels_of(series), total);
   }
 }
 
@@ -79,6 +81,21 @@ void Histogram::write(TextWriter& writer) const {
     }
     writer.sample(labels, printed(cells_.sum(first_cell(series) + bucket_count())), "_sum");
     writer.sample(labels, count, "_count");
+    if (quantiles_ && count > 0) write_quantiles(writer, series, cumulative);
+  }
+}
+
+void Histogram::print_quantiles(const Clock& clock) {
+  quantiles_ = std::make_shared<RecentQuantiles>(clock, buckets_.upper_bounds);
+}
+
+void Histogram::write_quantiles(TextWriter& writer, std::size_t series,
+                                std::span<const std::uint64_t> cumulative) const {
+  const RecentQuantiles::Values values = quantiles_->update(series, cumulative);
+  const std::string labels = labels_of(series) + (has_labels() ? "," : "");
+  for (std::size_t i = 0; i < values.size(); ++i) {
+    writer.sample(fmt::format("{}quantile=\"{}\"", labels, RecentQuantiles::kQuantiles[i].label),
+                  std::round(values[i]) / buckets_.units_per_printed_unit);
   }
 }
 

@@ -13,6 +13,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -20,8 +22,13 @@
 #include "base/metrics/thread_cells.h"
 #include "base/mutex.h"
 
+namespace cordwood {
+class Clock;
+}
+
 namespace cordwood::metrics {
 
+class RecentQuantiles;
 class TextWriter;
 
 struct Label {
@@ -59,17 +66,20 @@ class Metric {
   std::size_t series_count_ = 1;
 };
 
-// A total that only grows. A series with labels is printed once it is above zero.
+// A total that only grows. A series with labels is printed once it is above zero, unless print_from_zero() names it.
 class Counter final : public Metric {
  public:
   explicit Counter(Description description);
 
   void add(std::size_t series, std::uint64_t amount = 1) { cells_.add(checked(series), amount); }
   std::uint64_t value(std::size_t series) const { return cells_.sum(checked(series)); }
+  // For a series whose first increase must show, as one that an alert watches. Call it before the first write().
+  void print_from_zero(std::size_t series) { printed_from_zero_.insert(checked(series)); }
   void write(TextWriter& writer) const override;
 
  private:
   ThreadCells cells_;
+  std::set<std::size_t> printed_from_zero_;
 };
 
 // A current value. All threads share one atomic per series, because set() must replace the whole value.
@@ -99,9 +109,14 @@ class Histogram final : public Metric {
   Histogram(Description description, Buckets buckets);
 
   void record(std::size_t series, std::uint64_t value, std::uint64_t times = 1);
+  // Also prints series with a `quantile` label under the histogram's own name, as the JMX exporter does for Kafka's
+  // histograms (see recent_quantiles.h). Call it before the first write(). `clock` must outlive the last one.
+  void print_quantiles(const Clock& clock);
   void write(TextWriter& writer) const override;
 
  private:
+  void write_quantiles(TextWriter& writer, std::size_t series, std::span<const std::uint64_t> cumulative) const;
+
   // The cells of a series are one count per bucket, followed by the sum of the values.
   std::size_t bucket_count() const { return buckets_.upper_bounds.size() + 1; }
   std::size_t first_cell(std::size_t series) const { return series * (bucket_count() + 1); }
@@ -109,6 +124,7 @@ class Histogram final : public Metric {
 
   Buckets buckets_;
   ThreadCells cells_;
+  std::shared_ptr<RecentQuantiles> quantiles_;  // null without print_quantiles()
 };
 
 class Registry {

@@ -1,12 +1,17 @@
 #include "base/metrics/registry.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <latch>
+#include <set>
+#include <string>
 #include <thread>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/metrics/text_writer.h"
+#include "base/text/utf8.h"
 
 namespace cordwood::metrics::registry_test {
 namespace {
@@ -29,6 +34,49 @@ TEST(MetricsRegistry, PrintsTheCounterSeriesThatWereUsed) {
             "errors_total{api=\"b\",code=\"y\"} 5\n"
             "# HELP starts_total Starts.\n# TYPE starts_total counter\n"
             "starts_total 0\n");
+}
+
+TEST(MetricsRegistry, PrintsAChosenSeriesFromZero) {
+  Registry registry;
+  registry.add_counter({"errors_total", "Errors.", {{"code", {"x", "y"}}}}).print_from_zero(1);
+  EXPECT_THAT(text_of(registry), testing::EndsWith("counter\nerrors_total{code=\"y\"} 0\n"));
+}
+
+TEST(MetricsRegistry, QuantilesFollowRecentValuesAndStayWhileThereAreNone) {
+  ManualClock clock;
+  Registry registry;
+  Histogram& times = registry.add_histogram({"ms", "Times.", {{"api", {"a", "b"}}}}, {{1000, 2000}, 1000});
+  times.print_quantiles(clock);
+  times.record(0, 500, 50);
+  times.record(0, 1500, 50);
+  const std::string first = text_of(registry);
+  EXPECT_THAT(first, testing::HasSubstr("ms{api=\"a\",quantile=\"0.50\"} 1\nms{api=\"a\",quantile=\"0.75\"} 1.5\n"));
+  clock.advance({100 * 3'600'000});
+  EXPECT_EQ(text_of(registry), first);
+  times.record(0, 500);
+  EXPECT_THAT(text_of(registry), testing::HasSubstr("ms{api=\"a\",quantile=\"0.99\"} 0.99\n"));
+  times.record(1, 9000);
+  EXPECT_THAT(text_of(registry), testing::HasSubstr("ms{api=\"b\",quantile=\"0.50\"} 2\n"));
+}
+
+TEST(MetricsLabels, AreValidShortAndDistinctWhateverTheText) {
+  EXPECT_EQ(escape_label("gr\xC3\xBCn"), "gr\xC3\xBCn");
+  const std::string altered = escape_label("a\xFF", 100);
+  const std::vector<std::string> texts{"a\xFF",
+                                       "a\xFE",
+                                       "a\r",
+                                       "a\x1B",
+                                       altered,
+                                       std::string(101, 'x'),
+                                       std::string(30'000, 'x'),
+                                       std::string(99, 'x') + "\xC3\xBC"};
+  std::set<std::string> labels;
+  for (const std::string& text : texts) {
+    const std::string label = escape_label(text, 100);
+    EXPECT_TRUE(is_utf8(label) && label.size() < 130 && label.find_first_of("\r\x1B") == std::string::npos) << label;
+    labels.insert(label);
+  }
+  EXPECT_EQ(labels.size(), texts.size());
 }
 
 TEST(MetricsRegistry, PrintsEveryGaugeSeriesWithEscapedLabels) {

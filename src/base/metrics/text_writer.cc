@@ -1,13 +1,34 @@
 #include "base/metrics/text_writer.h"
 
+#include <algorithm>
+#include <functional>
+
+#include "base/text/utf8.h"
+
 namespace cordwood::metrics {
 
 std::string escape_label(std::string_view text) {
+  return escape_label(text, text.size());
+}
+
+std::string escape_label(std::string_view text, std::size_t max_bytes) {
+  constexpr std::string_view kReplacement = "\xEF\xBF\xBD";
   std::string escaped;
-  for (const char c : text) {
-    if (c == '"' || c == '\\' || c == '\n') escaped += '\\';
-    escaped += c == '\n' ? 'n' : c;
+  bool is_altered = text.size() > max_bytes;
+  for (std::string_view rest = text.substr(0, max_bytes); !rest.empty();) {
+    const std::string_view character = rest.substr(0, utf8_character_size(rest));
+    rest.remove_prefix(std::max<std::size_t>(character.size(), 1));
+    if (character == "\n") {
+      escaped += "\\n";
+    } else if (character.empty() || character == kReplacement || is_control_character(character)) {
+      escaped += kReplacement;
+      is_altered = true;
+    } else {
+      if (character == "\"" || character == "\\") escaped += '\\';
+      escaped += character;
+    }
   }
+  if (is_altered) escaped += fmt::format("{}{:016x}", kReplacement, std::hash<std::string_view>()(text));
   return escaped;
 }
 

@@ -3,14 +3,19 @@
 
 #include <fmt/format.h>
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <utility>
 
 namespace cordwood::metrics {
 
-// Returns `text` as the value of a label, with quotes, backslashes and line feeds escaped.
+// Returns `text` as the value of a label, with quotes, backslashes and line feeds escaped. Prometheus rejects a whole
+// scrape for invalid UTF-8, so such bytes become U+FFFD, as do other control characters. A value with that character
+// ends in a hash of `text`, so that different texts keep different values.
 std::string escape_label(std::string_view text);
+// The same, but cuts off a text of more than `max_bytes`. It then gets the hash too.
+std::string escape_label(std::string_view text, std::size_t max_bytes);
 
 // Thread safety: one thread.
 class TextWriter {
