@@ -20,6 +20,11 @@ std::unique_ptr<protocol::Frame> Exchange::merge(std::size_t count, std::size_t 
   return request_.responder.merge(count, size);
 }
 
+void Exchange::set_fetch_kind(FetchKind kind) {
+  fetch_kind_ = kind;
+  if (admission_.pipeline != nullptr) admission_.pipeline->count_fetch(kind);
+}
+
 void Exchange::answer_merged(protocol::Payload responses, const protocol::ErrorCounts& errors) {
   complete(Ending::response, errors, ByteCount{responses.size()});
   request_.responder.send(std::move(responses));

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <type_traits>
@@ -25,6 +26,9 @@ class Authorizer;
 class Broker;
 class RequestMeter;
 class RequestPipeline;
+
+// As in Kafka, a Fetch also counts as a FetchConsumer or a FetchFollower, except for its errors.
+enum class FetchKind : std::uint8_t { consumer, follower };
 
 namespace exchange_detail {
 // Outside of the class, whose own decode() would hide the messages' functions.
@@ -96,6 +100,9 @@ class Exchange {
   const std::shared_ptr<RequestMeter>& meter() const { return meter_; }
   void set_meter(std::shared_ptr<RequestMeter> meter) { meter_ = std::move(meter); }
   const Admission& admission() const { return admission_; }
+  // Makes a Fetch count in the metrics of its kind too. Call it once.
+  void set_fetch_kind(FetchKind kind);
+  std::optional<FetchKind> fetch_kind() const { return fetch_kind_; }
 
   // For a handler that handles several requests as one; see protocol::ResponseChannel. read_ahead() is empty if each
   // request has to be throttled. After merge(), the exchange must end with answer_merged() or close().
@@ -176,6 +183,7 @@ class Exchange {
   ByteCount released_bytes_;
   DurationMs min_pause_{0};
   std::shared_ptr<RequestMeter> meter_;
+  std::optional<FetchKind> fetch_kind_;
 };
 
 }  // namespace cordwood::broker

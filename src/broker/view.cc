@@ -48,6 +48,8 @@ std::shared_ptr<Partition> View::find(const TopicPartition& partition) const { r
 bool View::is_loading(const TopicPartition& partition) const {
   return broker_.partitions().is_loading(partition.topic, partition.partition);
 }
+TrafficTotals View::traffic() const { return broker_.partitions().traffic(); }
+std::uint64_t View::unclean_elections() const { return broker_.partitions().unclean_elections(); }
 std::shared_ptr<const storage::PartitionLog> View::metadata_log() const { return broker_.metadata_source().metadata_log(); }
 std::vector<storage::LogDirectory> View::directories() const { return broker_.logs().directories(); }
 io::FileSystem& View::files() const { return *broker_.environment().fs; }
@@ -56,6 +58,9 @@ std::vector<GroupView> View::groups() const { return broker_.groups().view_all()
 std::optional<GroupView> View::group(const std::string& id) const { return broker_.groups().view(id); }
 std::vector<CommittedView> View::committed_in(const TopicPartition& partition) const {
   return broker_.groups().view_committed(partition);
+}
+void View::visit_positions(const std::function<void(const GroupPositions&)>& visit) const {
+  broker_.groups().visit_positions(visit);
 }
 std::size_t View::group_count() const { return broker_.groups().count(); }
 

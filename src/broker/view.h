@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -37,6 +38,7 @@ namespace cordwood::broker {
 class Broker;
 struct Config;
 struct RepairStatus;
+struct TrafficTotals;
 namespace groups::consumer {
 class Group;
 }
@@ -102,6 +104,14 @@ struct CommittedView {
   TimestampMs committed_at;
 };
 
+// Where a group stands in the partitions of one topic. It is valid only during the call that receives it.
+struct GroupPositions {
+  const std::string& group;
+  const std::string& topic;
+  bool has_members = false;
+  std::span<const std::pair<PartitionId, Offset>> offsets;  // committed, and never negative
+};
+
 struct GroupCount {
   GroupType type = GroupType::classic;
   std::string_view state;  // "Stable"
@@ -146,6 +156,8 @@ class View {
   std::vector<std::shared_ptr<Partition>> partitions() const;
   std::shared_ptr<Partition> find(const TopicPartition& partition) const;  // null: none
   bool is_loading(const TopicPartition& partition) const;
+  TrafficTotals traffic() const;  // see replication/partition_table.h
+  std::uint64_t unclean_elections() const;
   // The log of the metadata, which is in none of the above. Its high watermark is what is durable and applied.
   std::shared_ptr<const storage::PartitionLog> metadata_log() const;
   std::vector<storage::LogDirectory> directories() const;
@@ -155,6 +167,8 @@ class View {
   std::vector<GroupView> groups() const;
   std::optional<GroupView> group(const std::string& id) const;
   std::vector<CommittedView> committed_in(const TopicPartition& partition) const;
+  // Calls `visit` for each group and existing topic, under the lock of the group's shard. It copies no more than that.
+  void visit_positions(const std::function<void(const GroupPositions&)>& visit) const;
   std::size_t group_count() const;
   // Has an entry for every state of both types, also if no group is in it.
   std::vector<GroupCount> group_counts() const;

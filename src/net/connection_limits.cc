@@ -77,4 +77,10 @@ std::int64_t ConnectionLimits::count() const {
   return count_;
 }
 
+std::int64_t ConnectionLimits::count(const std::string& listener) const {
+  MutexLock lock(mu_);
+  const auto found = by_listener_.find(listener);
+  return found == by_listener_.end() ? 0 : found->second;
+}
+
 }  // namespace cordwood::net

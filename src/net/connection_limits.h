@@ -49,6 +49,7 @@ class ConnectionLimits {
   // Calls `wake` once, when a connection has left or the limits have changed.
   void when_one_leaves(std::function<void()> wake);
   std::int64_t count() const;
+  std::int64_t count(const std::string& listener) const;
 
  private:
   mutable Mutex mu_;

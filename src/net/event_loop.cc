@@ -153,12 +153,14 @@ void EventLoop::run() {
   const std::lock_guard working(work_mu_);
   spares_ = SpareStore::current();
   iteration_end_ = clock_.monotonic();
+  mark_working(iteration_end_);
   thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
   while (!stopping_.load(std::memory_order_acquire)) {
     turn(INT64_MAX);
     iteration_end_ = clock_.monotonic();
     if (const std::optional<Wakeups> wakeups = load_.update(iteration_end_)) set_wakeups(*wakeups);
   }
+  mark_sleeping(iteration_end_);
   spares_ = nullptr;
   set_wakeups(Wakeups::preempt);
   thread_.store(std::thread::id(), std::memory_order_relaxed);
@@ -223,14 +225,32 @@ int EventLoop::wait_ms(std::int64_t at_most_ms) {
 
 int EventLoop::wait_for_events(std::span<epoll_event> events, int timeout_ms) {
   const bool sleeps_in_group = timeout_ms != 0 && group_ != nullptr && spares_ != nullptr;
-  if (sleeps_in_group) work_mu_.unlock();
+  if (sleeps_in_group) {
+    mark_sleeping(iteration_end_);
+    work_mu_.unlock();
+  }
   const int count = ::epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()), timeout_ms);
   CHECK(count >= 0 || errno == EINTR, "epoll_wait: errno {}", errno);
   if (sleeps_in_group) {
     work_mu_.lock();
-    if (count == 1 && clock_.monotonic() - iteration_end_ >= kIdleSleep) idle_loop = this;
+    const MonotonicNs now = clock_.monotonic();
+    mark_working(now);
+    if (count == 1 && now - iteration_end_ >= kIdleSleep) idle_loop = this;
   }
   return std::max(count, 0);
+}
+
+void EventLoop::mark_working(MonotonicNs now) {
+  busy_mark_.store(busy_mark_.load(std::memory_order_relaxed) - 2 * now.value + 1, std::memory_order_relaxed);
+}
+
+void EventLoop::mark_sleeping(MonotonicNs now) {
+  busy_mark_.store(busy_mark_.load(std::memory_order_relaxed) + 2 * now.value - 1, std::memory_order_relaxed);
+}
+
+DurationNs EventLoop::busy_time() const {
+  const std::int64_t mark = busy_mark_.load(std::memory_order_relaxed);
+  return DurationNs{(mark >> 1) + ((mark & 1) != 0 ? clock_.monotonic().value : 0)};
 }
 
 std::size_t EventLoop::turn(std::int64_t wait_at_most_ms) {

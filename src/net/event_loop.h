@@ -83,6 +83,9 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   std::size_t step(DurationMs at_most);
   void stop();
 
+  // How long run() has not been waiting for events, in a loop that has joined a group. Safe for all threads.
+  DurationNs busy_time() const;
+
   // True inside of run() and step() of this loop, and while standing in for it.
   bool on_loop_thread() const { return thread_.load(std::memory_order_relaxed) == std::this_thread::get_id(); }
 
@@ -99,6 +102,8 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   int wait_ms(std::int64_t at_most_ms);
   // Returns the number of events.
   int wait_for_events(std::span<epoll_event> events, int timeout_ms);
+  void mark_working(MonotonicNs now);
+  void mark_sleeping(MonotonicNs now);
   enum class StandIn { allowed, forbidden };
   void enqueue(BoundFunction function, StandIn stand_in);
   // Runs the posted function on the calling thread, if this loop sleeps. Returns whether this loop must be woken.
@@ -140,6 +145,9 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   bool closed_ GUARDED_BY(mu_) = false;
 
   LoopLoad load_;
+  // Twice the busy time while the loop sleeps. While it works: twice the busy time minus the clock, plus 1. It is one
+  // number, so that a reader needs no lock.
+  std::atomic<std::int64_t> busy_mark_{0};
 };
 
 }  // namespace cordwood::net

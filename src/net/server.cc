@@ -127,6 +127,12 @@ void Server::add_metrics(metrics::Registry& registry) {
   if (std::vector<std::string> names = secured_listeners(); !names.empty()) login_metrics_.attach(registry, std::move(names));
 }
 
+std::vector<DurationNs> Server::loop_busy_times() const {
+  std::vector<DurationNs> times;
+  for (const auto& loop : loops_) times.push_back(loop->events->busy_time());
+  return times;
+}
+
 void Server::open_login_gates() {
   const ByteCount affordable = options_.memory ? ByteCount{options_.memory->requests().value / 4} : options_.login_memory;
   login_budget_ = std::make_shared<ByteBudget>(std::min(options_.login_memory, affordable));

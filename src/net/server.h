@@ -88,6 +88,9 @@ class Server {
   Result<UniqueFd> connect_in_process(std::string principal);
 
   std::size_t connections() const { return static_cast<std::size_t>(limits_.count()); }
+  std::size_t connections(const std::string& listener) const { return static_cast<std::size_t>(limits_.count(listener)); }
+  // EventLoop::busy_time() of each loop. May be called from any thread after start().
+  std::vector<DurationNs> loop_busy_times() const;
 
   struct MemoryUse {
     ByteCount requests, request_limit;    // without large requests

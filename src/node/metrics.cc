@@ -12,8 +12,12 @@
 
 #include "base/metrics/registry.h"
 #include "base/metrics/text_writer.h"
+#include "base/text/strings.h"
+#include "broker/replication/partition_table.h"
 #include "node/coordinator_metrics.h"
 #include "node/integrity/integrity_metrics.h"
+#include "node/monitoring/group_lag.h"
+#include "node/monitoring/proc_file.h"
 #include "node/replication_metrics.h"
 #include "node/storage_metrics.h"
 
@@ -32,13 +36,9 @@ struct ProcessStat {
 };
 
 std::optional<ProcessStat> read_process_stat(io::FileSystem& files) {
-  // Its size is told as 0: it is read, and not asked for that.
-  const auto file = files.open("/proc/self/stat", io::OpenMode::read);
-  if (!file) return {};
-  ByteVector bytes(4 * KiB);
-  const auto count = (*file)->read_at(FilePosition{0}, bytes);
-  if (!count) return {};
-  std::string_view text = as_text(BytesView(bytes).first(*count));
+  const std::optional<std::string> content = read_proc_file(files, "/proc/self/stat");
+  if (!content) return {};
+  std::string_view text = *content;
   // The program's name may hold anything, brackets too.
   const std::size_t name_end = text.rfind(')');
   if (name_end == std::string_view::npos) return {};
@@ -79,6 +79,19 @@ void add_process(TextWriter& text, io::FileSystem& files) {
   }
 }
 
+// Kafka reads the same two lines. They only grow, but the JMX exporter calls them gauges.
+void add_disk_traffic(TextWriter& text, io::FileSystem& files) {
+  const std::string content = read_proc_file(files, "/proc/self/io").value_or("");
+  const auto gauge = [&](std::string_view name, std::string_view help, std::string_view key) {
+    text.family(name, "gauge", help);
+    for (const std::string_view line : split_at(content, '\n')) {
+      if (line.starts_with(key)) text.sample("", line.substr(key.size()));
+    }
+  };
+  gauge("kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes that this process has read from disks.", "read_bytes: ");
+  gauge("kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes that this process has written to disks.", "write_bytes: ");
+}
+
 struct PartitionNumbers {
   TopicPartition name;
   std::string labels;
@@ -116,33 +129,42 @@ std::size_t add_broker(TextWriter& text, const broker::View& view) {
                     [](const PartitionNumbers& one) { return one.log->log_start_offset().value; });
   add_of_partitions(text, partitions, "kafka_log_log_logendoffset", "Offset that the next record will get.",
                     [](const PartitionNumbers& one) { return one.log->log_end_offset().value; });
+  // segments() would read the largest timestamp of every segment from the disk.
   add_of_partitions(text, partitions, "kafka_log_log_numlogsegments", "Segments in the partition's log.",
-                    [](const PartitionNumbers& one) { return one.log->segments().size(); });
+                    [](const PartitionNumbers& one) { return one.log->segment_list()->size(); });
   return left_out;
 }
 
-// Returns the number of topics that have no series.
-std::size_t add_topics(TextWriter& text, std::span<const TopicTotals> topics, bool live) {
-  std::vector<std::pair<std::string, const TopicTotals*>> shown;
+using LabelledTopics = std::vector<std::pair<std::string, const TopicTotals*>>;
+
+void add_traffic(TextWriter& text, const LabelledTopics& topics, const broker::TrafficTotals& traffic) {
+  using Traffic = broker::Partition::Traffic;
+  const auto counter = [&](std::string_view name, std::string_view help, std::uint64_t Traffic::* number) {
+    text.family(fmt::format("kafka_server_brokertopicmetrics_{}_total", name), "counter", help);
+    text.sample("", traffic.all.*number);
+    for (const auto& [labels, facts] : topics) {
+      const auto found = traffic.by_topic.find(facts->topic_id.value_or(Uuid()));
+      text.sample(labels, found == traffic.by_topic.end() ? 0 : found->second.*number);
+    }
+  };
+  counter("messagesin", "Records received from producers.", &Traffic::records_in);
+  counter("bytesin", "Bytes of record batches received from producers.", &Traffic::bytes_in);
+  counter("bytesout", "Bytes of record batches sent to consumers.", &Traffic::bytes_out);
+  counter("totalproducerequests", "Produce requests. Each partition of a request counts.", &Traffic::produce_requests);
+  counter("failedproducerequests", "Those that failed with an unexpected error.", &Traffic::failed_produce_requests);
+  counter("totalfetchrequests", "Fetch requests. Each partition that is read counts.", &Traffic::fetch_requests);
+  counter("failedfetchrequests", "Those that failed with an unexpected error.", &Traffic::failed_fetch_requests);
+}
+
+// Returns the number of topics that have no series. `traffic` is null without a running broker.
+std::size_t add_topics(TextWriter& text, std::span<const TopicTotals> topics, const broker::TrafficTotals* traffic) {
+  LabelledTopics shown;
   const std::vector<TopicTotals> largest = largest_topics(topics);
-  TopicTotals sum;
   for (const TopicTotals& facts : topics) {
-    sum.records_in += facts.records_in;
-    sum.bytes_in += facts.bytes_in;
-    sum.bytes_out += facts.bytes_out;
     const bool has_series = shown.size() < kMostSeries || std::ranges::find(largest, facts.name, &TopicTotals::name) != largest.end();
     if (has_series) shown.emplace_back(fmt::format("topic=\"{}\"", escape_label(facts.name)), &facts);
   }
-  if (live) {
-    const auto counter = [&](std::string_view name, std::string_view help, std::uint64_t TopicTotals::* number) {
-      text.family(name, "counter", help);
-      text.sample("", sum.*number);
-      for (const auto& [labels, facts] : shown) text.sample(labels, facts->*number);
-    };
-    counter("kafka_server_brokertopicmetrics_messagesin_total", "Records received from producers.", &TopicTotals::records_in);
-    counter("kafka_server_brokertopicmetrics_bytesin_total", "Bytes of record batches received from producers.", &TopicTotals::bytes_in);
-    counter("kafka_server_brokertopicmetrics_bytesout_total", "Bytes of record batches sent to consumers.", &TopicTotals::bytes_out);
-  }
+  if (traffic != nullptr) add_traffic(text, shown, *traffic);
   const auto gauge = [&](std::string_view name, std::string_view help, std::int64_t TopicTotals::* number) {
     text.family(name, "gauge", help);
     for (const auto& [labels, facts] : shown) text.sample(labels, facts->*number);
@@ -166,7 +188,7 @@ std::vector<DirectoryUsage> usages_without_growth(std::span<const broker::Direct
 }
 
 void start_left_out_family(TextWriter& text) {
-  text.family("cordwood_metrics_left_out", "gauge", "Partitions or topics that have no series because there are too many.");
+  text.family("cordwood_metrics_left_out", "gauge", "Partitions, topics or lags of groups that have no series because there are too many.");
 }
 
 }  // namespace
@@ -179,23 +201,34 @@ std::string broker_metrics_text(const broker::View& view, io::FileSystem& files,
 std::string broker_metrics_text(const broker::View& view, std::span<const DirectoryUsage> directories, io::FileSystem& files,
                                 const Clock& clock, std::string_view version, TimestampMs started) {
   TextWriter text;
-  add_build_info(text, version);
+  const GroupLags lags = measure_group_lags(view, clock.now(), nullptr);
+  write_broker_metrics(text, view, files, clock, {version, started, directories, lags});
+  return text.take();
+}
+
+void write_broker_metrics(TextWriter& text, const broker::View& view, io::FileSystem& files, const Clock& clock,
+                          const ScrapeInputs& inputs) {
+  const TimestampMs started = inputs.started;
+  add_build_info(text, inputs.version);
   text.family("process_start_time_seconds", "gauge", "Start time of the broker, in seconds since the Unix epoch.");
   text.sample("", fmt::format("{:.3f}", static_cast<double>(started.value) / 1000));
   text.family("cordwood_uptime_seconds", "gauge", "Seconds since the broker started.");
   text.sample("", fmt::format("{:.3f}", static_cast<double>(clock.now().value - started.value) / 1000));
   add_process(text, files);
-  write_storage_metrics(text, directories);
+  add_disk_traffic(text, files);
+  write_storage_metrics(text, inputs.directories);
   const std::size_t partitions_left_out = add_broker(text, view);
-  const std::size_t topics_left_out = add_topics(text, broker::topic_totals(view), true);
+  const broker::TrafficTotals traffic = view.traffic();
+  const std::size_t topics_left_out = add_topics(text, broker::topic_totals(view), &traffic);
   start_left_out_family(text);
   text.sample(R"(of="partitions")", partitions_left_out);
   text.sample(R"(of="topics")", topics_left_out);
-  write_replication_metrics(text, view, clock.now());
+  text.sample(R"(of="group_lags")", inputs.lags.left_out);
+  write_replication_metrics(text, view, clock.now(), inputs.controller);
   write_integrity_metrics(text, view);
   write_coordinator_metrics(text, view, clock.now());
+  write_group_lags(text, inputs.lags);
   view.metrics_registry().write(text);
-  return text.take();
 }
 
 std::string directory_metrics_text(std::span<const broker::DirectoryTotals> directories, std::span<const TopicTotals> topics,
@@ -204,7 +237,7 @@ std::string directory_metrics_text(std::span<const broker::DirectoryTotals> dire
   add_build_info(text, version);
   add_process(text, files);
   write_storage_metrics(text, usages_without_growth(directories));
-  const std::size_t topics_left_out = add_topics(text, topics, false);
+  const std::size_t topics_left_out = add_topics(text, topics, nullptr);
   start_left_out_family(text);
   text.sample(R"(of="topics")", topics_left_out);
   return text.take();

@@ -15,18 +15,33 @@
 #include "broker/totals.h"
 #include "broker/view.h"
 #include "io/file_system.h"
+#include "node/replication_metrics.h"
 #include "node/storage_usage.h"
 
 namespace cordwood::node {
 
+struct GroupLags;
+
 inline constexpr std::size_t kMostSeries = 2000;
 
 // Returns the state of the process and of the broker, followed by the broker's metrics registry. /proc is read from `files`.
+// The lag of groups covers only the partitions that have a replica here.
 std::string broker_metrics_text(const broker::View& view, std::span<const DirectoryUsage> directories, io::FileSystem& files,
                                 const Clock& clock, std::string_view version, TimestampMs started);
 // The same without growth rates.
 std::string broker_metrics_text(const broker::View& view, io::FileSystem& files, const Clock& clock, std::string_view version,
                                 TimestampMs started);
+
+// Internal: the same, for a caller that has measured the lags and adds families of its own (monitoring/node_metrics.h).
+struct ScrapeInputs {
+  std::string_view version;
+  TimestampMs started;
+  std::span<const DirectoryUsage> directories;
+  const GroupLags& lags;
+  ControllerLocation controller = ControllerLocation::elsewhere;
+};
+void write_broker_metrics(metrics::TextWriter& text, const broker::View& view, io::FileSystem& files, const Clock& clock,
+                          const ScrapeInputs& inputs);
 
 // Returns the metrics that exist without a running broker. `topics` must be in name order.
 std::string directory_metrics_text(std::span<const broker::DirectoryTotals> directories, std::span<const broker::TopicTotals> topics,

@@ -16,7 +16,7 @@
 #include "node/http/http_settings.h"
 #include "node/listener_options.h"
 #include "node/memory/memory_report.h"
-#include "node/metrics.h"
+#include "node/monitoring/node_metrics.h"
 #include "node/outbound_security.h"
 #include "node/start_waiter.h"
 
@@ -102,11 +102,7 @@ void Node::protect_http() {
 
 std::unique_ptr<MonitoringService> Node::make_http_service() {
   const broker::View view(*broker_);
-  const auto text = [this, view] {
-    return broker_metrics_text(view, storage_->directories(), *environment_.fs, *environment_.clock, monitoring_.version,
-                               *monitoring_.started) +
-           memory_metrics_text(*broker_, server_);
-  };
+  const auto text = [this] { return metrics_->text(storage_->directories()) + memory_metrics_text(*broker_, server_); };
   if (!monitoring_.make_service) return std::make_unique<MonitoringService>(http_->rules(), text);
   const auto client_route = [this] {
     return open_client_route(*broker_, server_, {*environment_.fs, *environment_.clock, *environment_.logger});
@@ -119,6 +115,7 @@ std::unique_ptr<MonitoringService> Node::make_http_service() {
 void Node::schedule_storage_sample(DurationMs delay) {
   storage_thread_->schedule(environment_.clock->monotonic() + to_ns(delay), [this] {
     storage_->sample(broker_->partitions().loading());
+    if (metrics_) metrics_->sample();
     schedule_storage_sample(StorageMonitor::kSampleInterval);
   });
 }
@@ -149,6 +146,10 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
     return started;
   }
   storage_ = std::make_unique<StorageMonitor>(broker::View(*broker_), *environment_.clock, *environment_.logger);
+  if (http_) {
+    metrics_ = std::make_unique<NodeMetrics>(
+        *broker_, server_, NodeMetrics::Options{monitoring_.version, *monitoring_.started, controller_location_});
+  }
   storage_thread_ = std::make_unique<ThreadExecutor>(*environment_.clock, "storage-usage");
   schedule_storage_sample(kFirstStorageSampleDelay);
   if (http_) {
@@ -198,6 +199,7 @@ void Node::stop_monitoring() {
   // First, because its service reads the broker and may be a client of it.
   if (http_) http_->stop();
   if (storage_thread_) storage_thread_->stop();
+  metrics_.reset();
   storage_.reset();
 }
 

@@ -15,6 +15,7 @@
 #include "net/server.h"
 #include "node/http_endpoint.h"
 #include "node/monitoring_options.h"
+#include "node/replication_metrics.h"
 #include "node/storage_monitor.h"
 #include "storage/log/partition_log.h"
 
@@ -24,6 +25,7 @@ class SocketNetwork;
 
 namespace cordwood::node {
 
+class NodeMetrics;
 class StartWaiter;
 
 class Node {
@@ -43,6 +45,8 @@ class Node {
   void serve_http(std::unique_ptr<HttpEndpoint> endpoint, MonitoringOptions options = {});
   // Null without serve_http().
   const HttpEndpoint* http() const { return http_.get(); }
+  // For the metrics of a cluster member. Call it before start().
+  void set_controller_location(ControllerLocation location) { controller_location_ = location; }
 
   // Opens the directories, and serves clients when it returns. Once. Errors: those of Broker::start and net::Server::start;
   // then nothing runs. A cluster member returns once the controller has unfenced it, or with the reason why it cannot join.
@@ -96,6 +100,8 @@ class Node {
   std::unique_ptr<net::SocketNetwork> network_;  // of a cluster member, unless StartOptions names one
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<StorageMonitor> storage_;
+  std::unique_ptr<NodeMetrics> metrics_;  // null without serve_http()
+  ControllerLocation controller_location_ = ControllerLocation::elsewhere;
   std::unique_ptr<ThreadExecutor> storage_thread_;
   MonitoringOptions monitoring_;
   std::unique_ptr<HttpEndpoint> http_;

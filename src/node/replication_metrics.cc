@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "broker/config.h"
+#include "broker/replication/partition_table.h"
 #include "broker/replication_health.h"
 #include "node/metrics.h"
 
@@ -39,14 +40,12 @@ struct ReplicaNumbers {
 struct LocalReplicas {
   std::vector<ReplicaNumbers> replicas;  // by name
   std::size_t offline = 0;
-  std::uint64_t bytes_out = 0;
 };
 
 LocalReplicas local_replicas(const broker::View& view, const broker::metadata::Image& image) {
   LocalReplicas local;
   for (const auto& partition : view.partitions()) {
     ReplicaNumbers& numbers = local.replicas.emplace_back(ReplicaNumbers{.name = partition->name()});
-    local.bytes_out += partition->traffic().replication_bytes_out;
     if (partition->check_leader(-1) == protocol::ErrorCode::KAFKA_STORAGE_ERROR) ++local.offline;
     const broker::Partition::Leadership role = partition->leadership();
     const broker::metadata::PartitionState* state = image.partition(partition->name());
@@ -118,23 +117,27 @@ void write_partition_series(metrics::TextWriter& text, std::span<const ReplicaNu
          &ReplicaNumbers::is_under_replicated);
   series("kafka_cluster_partition_underminisr", "1 on the leader if acks=all is rejected, otherwise 0.",
          &ReplicaNumbers::is_under_min_isr);
+  series("kafka_cluster_partition_atminisr", "1 on the leader if the ISR has exactly its minimum size, otherwise 0.",
+         &ReplicaNumbers::is_at_min_isr);
   series("kafka_cluster_partition_insyncreplicascount", "In-sync replicas; 0 on a follower.", &ReplicaNumbers::in_sync);
   series("kafka_cluster_partition_replicascount", "The replication factor; 0 on a follower.",
          &ReplicaNumbers::replication_factor);
 }
 
-void write_replication_traffic(metrics::TextWriter& text, const broker::View& view, const LocalReplicas& local) {
+void write_replication_traffic(metrics::TextWriter& text, const broker::View& view) {
   const broker::IsrChanges isr = view.isr_changes();
   write_counter(text, "kafka_server_replicamanager_isrshrinks_total", "ISR shrinks.", isr.shrinks);
   write_counter(text, "kafka_server_replicamanager_isrexpands_total", "ISR expansions.", isr.expands);
   write_counter(text, "kafka_server_replicamanager_failedisrupdates_total",
                 "ISR changes that the controller did not accept.", isr.failed);
+  write_counter(text, "kafka_controller_controllerstats_uncleanleaderelections_total",
+                "Unclean elections that made this broker a leader.", view.unclean_elections());
 
   const broker::FollowerTotals followers = view.follower_totals();
   write_counter(text, "kafka_server_brokertopicmetrics_replicationbytesin_total",
                 "Bytes of record batches fetched from leaders.", followers.bytes_in);
   write_counter(text, "kafka_server_brokertopicmetrics_replicationbytesout_total",
-                "Bytes of record batches sent to followers.", local.bytes_out);
+                "Bytes of record batches sent to followers.", view.traffic().all.replication_bytes_out);
   constexpr std::string_view kFetchers = R"(clientId="Replica")";
   text.family("kafka_server_replicafetchermanager_maxlag", "gauge", "The largest lag of a follower, in offsets.");
   text.sample(kFetchers, followers.max_lag.value);
@@ -169,14 +172,23 @@ void write_cluster_counts(metrics::TextWriter& text, const broker::metadata::Ima
               fenced);
 }
 
+bool reports_active_controller(const broker::Config& config, const broker::metadata::Image& image,
+                               ControllerLocation controller) {
+  if (!config.is_cluster_member) return true;
+  const auto first = std::ranges::find_if(image.brokers, [](const auto& entry) { return !entry.second.fenced; });
+  return controller == ControllerLocation::same_process && first != image.brokers.end() &&
+         first->first == config.node_id;
+}
+
 void write_membership(metrics::TextWriter& text, const broker::View& view, const broker::metadata::Image& image,
-                      TimestampMs now) {
+                      TimestampMs now, ControllerLocation controller) {
   const bool is_member = view.config().is_cluster_member;
   const auto found = image.brokers.find(view.config().node_id);
   const bool is_registered = found != image.brokers.end();
   const bool is_leaving = is_member && is_registered && found->second.in_controlled_shutdown;
   write_gauge(text, "kafka_controller_kafkacontroller_activecontrollercount",
-              "1 on a single node, which is its own controller, and 0 on a cluster member.", is_member ? 0 : 1);
+              "1 on a single node, and on one of the brokers that share a process with their controller.",
+              reports_active_controller(view.config(), image, controller) ? 1 : 0);
   write_gauge(text, "kafka_server_kafkaserver_brokerstate", "3 while running, 6 during a controlled shutdown.",
               is_leaving ? kBrokerPendingControlledShutdown : kBrokerRunning);
   write_gauge(text, "cordwood_broker_fenced", "1 if the controller has fenced this broker, otherwise 0.",
@@ -185,23 +197,31 @@ void write_membership(metrics::TextWriter& text, const broker::View& view, const
   const broker::QuorumStatus quorum = view.quorum();
   write_gauge(text, "cordwood_controller_reachable", "1 while the active controller responds, otherwise 0.",
               quorum.problem.empty() ? 1 : 0);
-  write_gauge(text, "kafka_server_broker_metadata_metrics_last_applied_record_offset",
-              "Offset of the last metadata record that this broker has applied.", quorum.applied_offset);
-  write_gauge(text, "kafka_server_broker_metadata_metrics_last_applied_record_lag_ms",
-              "Age of that record, in milliseconds; 0 on a single node.",
-              now.value - std::clamp(quorum.applied_timestamp.value_or(now), TimestampMs{0}, now).value);
+  // The second spelling is that of Strimzi's rules.
+  for (const std::string_view prefix : {"kafka_server_broker_metadata_metrics", "kafka_server_brokermetadatametrics"}) {
+    write_gauge(text, fmt::format("{}_last_applied_record_offset", prefix),
+                "Offset of the last metadata record that this broker has applied.", quorum.applied_offset);
+    write_gauge(text, fmt::format("{}_last_applied_record_lag_ms", prefix),
+                "Age of that record, in milliseconds; 0 on a single node.",
+                now.value - std::clamp(quorum.applied_timestamp.value_or(now), TimestampMs{0}, now).value);
+  }
 }
 
 }  // namespace
 
 void write_replication_metrics(metrics::TextWriter& text, const broker::View& view, TimestampMs now) {
+  write_replication_metrics(text, view, now, ControllerLocation::elsewhere);
+}
+
+void write_replication_metrics(metrics::TextWriter& text, const broker::View& view, TimestampMs now,
+                               ControllerLocation controller) {
   const auto image = view.image();
   const LocalReplicas local = local_replicas(view, *image);
   write_replica_counts(text, local);
   write_partition_series(text, local.replicas);
-  write_replication_traffic(text, view, local);
+  write_replication_traffic(text, view);
   write_cluster_counts(text, *image);
-  write_membership(text, view, *image, now);
+  write_membership(text, view, *image, now, controller);
 }
 
 }  // namespace cordwood::node

@@ -38,5 +38,9 @@ def test_requests_are_timed_and_their_errors_counted(start_broker):
     assert metrics['totaltimems_bucket{request="Fetch",le="100"}'] == 0
     assert metrics['totaltimems_bucket{request="Fetch",le="+Inf"}'] == 1
     assert metrics['totaltimems_sum{request="Fetch"}'] >= 150
+    assert metrics['requests_total{request="FetchConsumer"}'] == 1
+    assert metrics['totaltimems_sum{request="FetchConsumer"}'] == metrics['totaltimems_sum{request="Fetch"}']
+    assert metrics['totaltimems{request="FetchConsumer",quantile="0.99"}'] >= 100
+    assert metrics['errors_total{request="Produce",error="KAFKA_STORAGE_ERROR"}'] == 0
     assert metrics['cordwood_requests_unserved_total{reason="unknown_api"}'] == 1
     assert not [name for name in metrics if name.startswith("throttletimems") or "JoinGroup" in name]

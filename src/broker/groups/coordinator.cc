@@ -560,6 +560,26 @@ std::vector<CommittedView> Coordinator::view_committed(const TopicPartition& par
   return committed;
 }
 
+void Coordinator::visit_positions(const std::function<void(const GroupPositions&)>& visit) const {
+  const auto image = broker_.image();
+  std::vector<std::pair<PartitionId, Offset>> positions;
+  visit_all_groups(*shards_, [&](const GroupStore& store, const std::string& id) {
+    const OffsetStore::GroupOffsets& offsets = store.offsets().of_group(id);
+    const bool has_members = store.has_members(id);
+    for (auto entry = offsets.begin(); entry != offsets.end();) {
+      const std::string& name = entry->first.topic;
+      const auto topic = image->topic(name);
+      positions.clear();
+      for (; entry != offsets.end() && entry->first.topic == name; ++entry) {
+        const auto& [partition, committed] = *entry;
+        if (!topic || !topic->partitions.contains(partition.partition) || is_outdated(committed, topic.get())) continue;
+        if (committed.offset >= Offset{0}) positions.emplace_back(partition.partition, committed.offset);
+      }
+      if (!positions.empty()) visit({id, name, has_members, positions});
+    }
+  });
+}
+
 PartitionId Coordinator::partition_for(std::string_view group_id) const {
   const std::int32_t partitions = shards_->partition_count();
   return partition_of(group_id, partitions > 0 ? partitions : broker_.config().offsets_topic_num_partitions);

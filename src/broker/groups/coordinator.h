@@ -36,6 +36,7 @@ namespace cordwood::broker {
 class Broker;
 class Partition;
 struct CommittedView;
+struct GroupPositions;
 struct GroupView;
 struct TxnMarker;
 namespace coordinator {
@@ -107,6 +108,7 @@ class Coordinator {
   std::vector<GroupView> view_all() const;  // without members
   std::optional<GroupView> view(const std::string& id) const;
   std::vector<CommittedView> view_committed(const TopicPartition& partition) const;
+  void visit_positions(const std::function<void(const GroupPositions&)>& visit) const;
   std::size_t count() const;
 
   // The partition of __consumer_offsets that stores a group, or that will store it once the topic exists.

@@ -214,9 +214,21 @@ class ProduceCall final : public StagedProduce {
     into.error_code = stage(topic, asked, into);
     if (into.error_code == ErrorCode::NONE) return;
     failed_ = into.error_code;
+    count_rejection(topic, PartitionId{asked.index}, into.error_code);
     if (const auto header = asked.records ? peek_batch_header(asked.records->bytes) : std::nullopt) {
       broker_.scratch().rejected_batches->add(PartitionId{asked.index}, *header, into.error_code);
     }
+  }
+
+  // The partition counts the batches that reach its log by itself. Kafka counts no request that it turns away before
+  // it looks for the partition's log.
+  void count_rejection(const ProduceRequest::Topic& topic, PartitionId id, ErrorCode error) {
+    if (error == ErrorCode::TOPIC_AUTHORIZATION_FAILED || error == ErrorCode::TRANSACTIONAL_ID_AUTHORIZATION_FAILED ||
+        error == ErrorCode::INVALID_REQUIRED_ACKS) {
+      return;
+    }
+    const Located located = by_id() ? locate(broker_, topic.topic_id, id) : locate(broker_, topic.name, id);
+    if (located.partition) located.partition->count_produce_requests(1, error);
   }
 
   // Everything in the order in which Kafka looks at it: which error is told when several hold is part of the answer.

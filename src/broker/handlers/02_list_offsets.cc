@@ -19,9 +19,11 @@
 #include "broker/handlers/held_replica_requests.h"
 #include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/scratch.h"
+#include "broker/replication/leader/list_offsets_extension.h"
 #include "broker/request_meter.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/list_offsets.h"
+#include "storage/log/retention_outlook.h"
 
 namespace cordwood::broker {
 namespace {
@@ -150,7 +152,8 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
 
   ErrorCode look_up(const TopicPartition& name, const ListOffsetsRequest::Partition& asked,
                     ListOffsetsResponse::Partition& into) {
-    if (!timestamp_is_served(asked.timestamp, exchange_.version())) return ErrorCode::UNSUPPORTED_VERSION;
+    const bool is_extension = asked.timestamp == kExpiringEndTimestamp && broker_.is_cluster_member() && request_.replica_id >= 0;
+    if (!is_extension && !timestamp_is_served(asked.timestamp, exchange_.version())) return ErrorCode::UNSUPPORTED_VERSION;
     if (request_.isolation_level != 0 && request_.isolation_level != 1) return ErrorCode::UNKNOWN_SERVER_ERROR;
     Located located = locate(broker_, name.topic, name.partition);
     if (!located.partition) return located.error;
@@ -166,6 +169,9 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
       case kEarliest:
       case kEarliestLocal:
         earliest(partition, into);
+        return ErrorCode::NONE;
+      case kExpiringEndTimestamp:
+        into.offset = storage::expiring_end_offset(*partition.log(), broker_.clock().now()).value;
         return ErrorCode::NONE;
       case kLatestTiered:
       case kEarliestPendingUpload:

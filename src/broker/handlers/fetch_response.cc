@@ -175,7 +175,10 @@ bool respond_if_throttled(Broker& broker, Exchange& exchange, const FetchParams&
 void respond_to_fetch(Broker& broker, Exchange& exchange, const FetchParams& params, const FetchPlan& plan,
                       std::span<FetchReading> readings) {
   Reused<std::vector<FetchVerdict>> verdicts;
-  for (const FetchReading& reading : readings) verdicts.push_back(fetch_verdict_of(reading, plan));
+  for (const FetchReading& reading : readings) {
+    verdicts.push_back(fetch_verdict_of(reading, plan));
+    if (reading.partition) reading.partition->count_fetch_request(reading.error);
+  }
   const bool has_quotas = exchange.meter() && !params.reader.is_follower();
   if (has_quotas && respond_if_throttled(broker, exchange, params, plan, readings, verdicts)) return;
   FetchResponseBuilder builder(broker, exchange, params.reader, FetchResponseBuilder::Purpose::send);

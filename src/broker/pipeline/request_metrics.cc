@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <string_view>
 
 #include "base/metrics/registry.h"
 #include "broker/handlers/api_table.h"
@@ -30,6 +31,20 @@ metrics::Label request_label() {
   return label;
 }
 
+metrics::Label request_label_with_fetch_kinds() {
+  metrics::Label label = request_label();
+  label.values.insert(label.values.end(), {"FetchConsumer", "FetchFollower"});
+  return label;
+}
+
+std::size_t fetch_kind_series(FetchKind kind) {
+  return member_api_table().size() + static_cast<std::size_t>(kind);
+}
+
+// These use no log, or report its failure as an error of the coordinator.
+constexpr auto kApisWithoutStorageErrors = std::to_array<std::string_view>(
+    {"ApiVersions", "SaslHandshake", "SaslAuthenticate", "JoinGroup", "SyncGroup", "Heartbeat", "LeaveGroup"});
+
 metrics::Label error_label() {
   metrics::Label label{"error", {}};
   for (const protocol::ErrorCode code : kAllErrorCodes) label.values.emplace_back(protocol::name_of(code));
@@ -52,24 +67,37 @@ std::uint64_t rounded_microseconds(DurationNs time) {
 RequestMetrics::RequestMetrics(metrics::Registry& registry)
     : requests_(registry.add_counter({"kafka_network_requestmetrics_requests_total",
                                       "Requests received since the broker started.",
-                                      {request_label()}})),
+                                      {request_label_with_fetch_kinds()}})),
       errors_(registry.add_counter({"kafka_network_requestmetrics_errors_total",
                                     "Error codes in responses, including NONE. Each partition or other entry counts.",
                                     {request_label(), error_label()}})),
       total_time_(registry.add_histogram({"kafka_network_requestmetrics_totaltimems",
                                           "Milliseconds from reading a request until its response is ready to send.",
-                                          {request_label()}},
+                                          {request_label_with_fetch_kinds()}},
                                          request_time_buckets())),
       throttle_time_(registry.add_histogram({"kafka_network_requestmetrics_throttletimems",
                                              "Milliseconds for which throttled requests paused their connection.",
-                                             {request_label()}},
+                                             {request_label_with_fetch_kinds()}},
                                             request_time_buckets())),
       closed_(registry.add_counter({"cordwood_requests_closed_total",
                                     "Requests that ended with a closed connection instead of a response.",
                                     {request_label()}})),
       unserved_(registry.add_counter({"cordwood_requests_unserved_total",
                                       "Requests that reached no handler. The broker closed their connection.",
-                                      {{"reason", {"malformed_header", "unknown_api", "unsupported_version"}}}})) {}
+                                      {{"reason", {"malformed_header", "unknown_api", "unsupported_version"}}}})) {
+  // An alert must see the first of these errors as an increase.
+  constexpr std::size_t kStorageErrorIndex = error_label_index(protocol::ErrorCode::KAFKA_STORAGE_ERROR);
+  const auto apis = member_api_table();
+  for (std::size_t api = 0; api < apis.size(); ++api) {
+    if (std::ranges::count(kApisWithoutStorageErrors, std::string_view(apis[api].name)) > 0) continue;
+    errors_.print_from_zero(api * kAllErrorCodes.size() + kStorageErrorIndex);
+  }
+}
+
+RequestMetrics::RequestMetrics(metrics::Registry& registry, const Clock& clock) : RequestMetrics(registry) {
+  total_time_.print_quantiles(clock);
+  throttle_time_.print_quantiles(clock);
+}
 
 void RequestMetrics::record_received(std::size_t api, std::size_t requests) {
   requests_.add(api, requests);
@@ -94,6 +122,15 @@ void RequestMetrics::record_closed(std::size_t api) {
 
 void RequestMetrics::record_unserved(UnservedReason reason) {
   unserved_.add(static_cast<std::size_t>(reason));
+}
+
+void RequestMetrics::record_fetch_received(FetchKind kind) {
+  requests_.add(fetch_kind_series(kind));
+}
+
+void RequestMetrics::record_fetch_completed(FetchKind kind, DurationNs total_time, DurationMs pause) {
+  total_time_.record(fetch_kind_series(kind), rounded_microseconds(total_time));
+  if (pause.value > 0) record_throttled(fetch_kind_series(kind), pause);
 }
 
 std::uint64_t RequestMetrics::received(std::size_t api) const {

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "broker/broker.h"
@@ -41,7 +42,7 @@ bool passes_authentication(Broker& broker, protocol::Request& request) {
 
 RequestPipeline::RequestPipeline(const Clock& clock, metrics::Registry& registry,
                                  std::shared_ptr<const Authorizer> authorizer, std::shared_ptr<Throttle> throttle)
-    : clock_(clock), authorizer_(std::move(authorizer)), throttle_(std::move(throttle)), metrics_(registry) {}
+    : clock_(clock), authorizer_(std::move(authorizer)), throttle_(std::move(throttle)), metrics_(registry, clock) {}
 
 void RequestPipeline::handle(Broker& broker, protocol::Request request) {
   if (uses_sasl(request.peer->security_protocol) && !passes_authentication(broker, request)) return;
@@ -85,6 +86,10 @@ DurationMs RequestPipeline::complete(const Exchange& exchange, Exchange::Ending 
   }
   pause.value = std::clamp<std::int64_t>(pause.value, 0, INT32_MAX);
   metrics_.record_completed(api, now - exchange.received(), errors, exchange.request_count());
+  if (const std::optional<FetchKind> kind = exchange.fetch_kind()) {
+    const DurationMs applied_pause = ending == Exchange::Ending::closed ? DurationMs{0} : pause;
+    metrics_.record_fetch_completed(*kind, now - exchange.received(), applied_pause);
+  }
   if (ending == Exchange::Ending::closed) {
     for (std::size_t i = 0; i < exchange.request_count(); ++i) metrics_.record_closed(api);
     return DurationMs{0};

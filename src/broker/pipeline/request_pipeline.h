@@ -40,6 +40,7 @@ class RequestPipeline {
   // Whether a handler may merge further requests into its exchange. They skip stages 1 and 2, and are not throttled.
   bool allows_merging() const { return !throttle_ || throttle_->is_idle(); }
   void admit_merged(const Exchange& exchange, std::size_t count);
+  void count_fetch(FetchKind kind) { metrics_.record_fetch_received(kind); }
 
   // Runs stage 4 for an exchange that is about to end. Returns how long its connection must pause, which is at most
   // INT32_MAX milliseconds, or zero.

@@ -17,6 +17,40 @@ bool added_records(const Partition::Appended& appended) {
   return appended.fault == storage::AppendFault::none && !appended.duplicate;
 }
 
+// Kafka's FailedProduceRequestsPerSec leaves out the errors that it expects.
+bool counts_as_failed_produce(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::NONE:
+    case ErrorCode::NOT_LEADER_OR_FOLLOWER:
+    case ErrorCode::MESSAGE_TOO_LARGE:
+    case ErrorCode::RECORD_LIST_TOO_LARGE:
+    case ErrorCode::CORRUPT_MESSAGE:
+    case ErrorCode::KAFKA_STORAGE_ERROR:
+    case ErrorCode::INVALID_TOPIC_EXCEPTION:
+      return false;
+    default:
+      return true;
+  }
+}
+
+// So does FailedFetchRequestsPerSec.
+bool counts_as_failed_fetch(ErrorCode code) {
+  switch (code) {
+    case ErrorCode::NONE:
+    case ErrorCode::UNKNOWN_TOPIC_OR_PARTITION:
+    case ErrorCode::NOT_LEADER_OR_FOLLOWER:
+    case ErrorCode::UNKNOWN_LEADER_EPOCH:
+    case ErrorCode::FENCED_LEADER_EPOCH:
+    case ErrorCode::REPLICA_NOT_AVAILABLE:
+    case ErrorCode::KAFKA_STORAGE_ERROR:
+    case ErrorCode::INCONSISTENT_TOPIC_ID:
+    case ErrorCode::OFFSET_OUT_OF_RANGE:
+      return false;
+    default:
+      return true;
+  }
+}
+
 std::int64_t record_count(const Partition::Appended& appended) {
   return appended.last_offset.value - appended.base_offset.value + 1;
 }
@@ -227,10 +261,14 @@ std::optional<Partition::Appended> Partition::refusal(storage::AppendOrigin orig
 
 Partition::Appended Partition::append_locked(MutableBytesView batch, storage::AppendOrigin origin,
                                              const storage::TransactionRules& rules, storage::DueFlush due_flush) {
-  if (std::optional<Appended> refused = refusal(origin)) return std::move(*refused);
+  if (std::optional<Appended> refused = refusal(origin)) {
+    count_produce_requests(1, refused->code);
+    return std::move(*refused);
+  }
   Appended appended{log_->append_as_leader(batch, LeaderEpoch{role_.leader_epoch}, origin, rules, due_flush)};
   appended.code = error_code_of(appended);
   appended.leader_epoch = LeaderEpoch{role_.leader_epoch};
+  count_produce_requests(1, appended.code);
   if (added_records(appended)) {
     count_appended(record_count(appended), batch.size());
     advance_high_watermark();
@@ -247,6 +285,7 @@ std::vector<Partition::Appended> Partition::append_all_locked(std::span<const Mu
                                 storage::DueFlush::by_caller));
     return all;
   }
+  count_produce_requests(batches.size(), ErrorCode::NONE);
   if (std::optional<Appended> refused = refusal(origin)) return std::vector<Appended>(batches.size(), *refused);
   Reused<std::vector<storage::AppendResult>> results;
   log_->append_all_as_leader(batches, LeaderEpoch{role_.leader_epoch}, origin, rules, results);
@@ -256,6 +295,7 @@ std::vector<Partition::Appended> Partition::append_all_locked(std::span<const Mu
   for (std::size_t i = 0; i < results.size(); ++i) {
     const ErrorCode code = error_code_of(results[i]);
     const Appended& appended = all.emplace_back(std::move(results[i]), code, LeaderEpoch{role_.leader_epoch});
+    if (counts_as_failed_produce(code)) failed_produce_requests_.fetch_add(1, std::memory_order_relaxed);
     if (!added_records(appended)) continue;
     records += record_count(appended);
     bytes += batches[i].size();
@@ -388,6 +428,40 @@ void Partition::write_queued() {
 void Partition::count_appended(std::int64_t records, std::size_t bytes) {
   records_in_.fetch_add(static_cast<std::uint64_t>(records), std::memory_order_relaxed);
   bytes_in_.fetch_add(bytes, std::memory_order_relaxed);
+}
+
+void Partition::count_produce_requests(std::size_t count, ErrorCode outcome) {
+  produce_requests_.fetch_add(count, std::memory_order_relaxed);
+  if (counts_as_failed_produce(outcome)) failed_produce_requests_.fetch_add(count, std::memory_order_relaxed);
+}
+
+void Partition::count_fetch_request(ErrorCode outcome) {
+  fetch_requests_.fetch_add(1, std::memory_order_relaxed);
+  if (counts_as_failed_fetch(outcome)) failed_fetch_requests_.fetch_add(1, std::memory_order_relaxed);
+}
+
+Partition::Traffic Partition::traffic() const {
+  constexpr auto kOrder = std::memory_order_relaxed;
+  return {.records_in = records_in_.load(kOrder),
+          .bytes_in = bytes_in_.load(kOrder),
+          .bytes_out = bytes_out_.load(kOrder),
+          .replication_bytes_out = replication_bytes_out_.load(kOrder),
+          .produce_requests = produce_requests_.load(kOrder),
+          .failed_produce_requests = failed_produce_requests_.load(kOrder),
+          .fetch_requests = fetch_requests_.load(kOrder),
+          .failed_fetch_requests = failed_fetch_requests_.load(kOrder)};
+}
+
+Partition::Traffic& Partition::Traffic::operator+=(const Traffic& other) {
+  records_in += other.records_in;
+  bytes_in += other.bytes_in;
+  bytes_out += other.bytes_out;
+  replication_bytes_out += other.replication_bytes_out;
+  produce_requests += other.produce_requests;
+  failed_produce_requests += other.failed_produce_requests;
+  fetch_requests += other.fetch_requests;
+  failed_fetch_requests += other.failed_fetch_requests;
+  return *this;
 }
 
 void Partition::on_flushed() { publish_high_watermark(); }

@@ -157,11 +157,18 @@ class Partition {
     std::uint64_t bytes_in = 0;
     std::uint64_t bytes_out = 0;
     std::uint64_t replication_bytes_out = 0;  // sent to followers; not part of bytes_out
+    // As in Kafka, the failed requests leave out errors that are routine, such as NOT_LEADER_OR_FOLLOWER.
+    std::uint64_t produce_requests = 0;
+    std::uint64_t failed_produce_requests = 0;
+    std::uint64_t fetch_requests = 0;
+    std::uint64_t failed_fetch_requests = 0;
+
+    Traffic& operator+=(const Traffic& other);
   };
-  Traffic traffic() const {
-    return {records_in_.load(std::memory_order_relaxed), bytes_in_.load(std::memory_order_relaxed),
-            bytes_out_.load(std::memory_order_relaxed), replication_bytes_out_.load(std::memory_order_relaxed)};
-  }
+  Traffic traffic() const;
+  // The appends count themselves, so a handler calls this only for a batch that it rejects.
+  void count_produce_requests(std::size_t count, protocol::ErrorCode outcome);
+  void count_fetch_request(protocol::ErrorCode outcome);
   void count_replicated(ByteCount bytes) {
     replication_bytes_out_.fetch_add(static_cast<std::uint64_t>(bytes.value), std::memory_order_relaxed);
   }
@@ -255,10 +262,15 @@ class Partition {
   void count_appended(std::int64_t records, std::size_t bytes);
   std::atomic<std::uint64_t> records_in_{0};
   std::atomic<std::uint64_t> bytes_in_{0};
+  std::atomic<std::uint64_t> produce_requests_{0};
+  std::atomic<std::uint64_t> fetch_requests_{0};
   std::atomic<std::uint64_t> bytes_out_{0};
   std::atomic<std::uint64_t> replication_bytes_out_{0};
 
   PartitionWaiters waiters_;
+
+  std::atomic<std::uint64_t> failed_produce_requests_{0};
+  std::atomic<std::uint64_t> failed_fetch_requests_{0};
 };
 
 }  // namespace cordwood::broker

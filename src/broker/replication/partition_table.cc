@@ -70,6 +70,9 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
         remove_log(name);
       }
     }
+    if (present) continue;
+    std::unique_lock lock(mu_);
+    departed_.by_topic.erase(id);
   }
   for (const auto& [id, topic] : after->topics_by_id) {
     if (before.topic(id) == topic) continue;
@@ -93,9 +96,7 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
       }
       if (is_known && old->second == state) continue;
       if (healer() != nullptr && !healer()->admit(partition->name(), id, state)) continue;
-      if (Result<void> applied = partition->apply(state); !applied) {
-        logger_.error("{}: {}", partition->name().to_string(), applied.error().message());
-      }
+      apply_state(*partition, state);
     }
   }
   apply_configs(before, *after);
@@ -163,7 +164,7 @@ void PartitionTable::withdraw(const TopicPartition& name) {
   {
     std::unique_lock lock(mu_);
     by_name_.erase({name.topic, name.partition});
-    by_id_.erase({partition->topic_id(), name.partition});
+    erase_by_id(*partition);
   }
   partition->retire();
   withdrawals_.fetch_add(1, std::memory_order_release);
@@ -199,9 +200,7 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   if (lost && is_new == IsNew::no && !can_be_refilled(state)) warnings_.report_lost_log(name, *lost);
   if (!can_be_refilled(state)) warnings_.check_open_transactions(**log);
   auto partition = std::make_shared<Partition>(name, topic.id, this_node_, *log);
-  if (Result<void> applied = partition->apply(state); !applied) {
-    logger_.error("{}: {}", name.to_string(), applied.error().message());
-  }
+  apply_state(*partition, state);
   std::unique_lock lock(mu_);
   // A key points into the partition that it leads to, so an entry left by an earlier one goes first.
   by_name_.erase({partition->name().topic, id});
@@ -209,12 +208,40 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   by_id_.emplace(ById{topic.id, id}, partition);
 }
 
+void PartitionTable::apply_state(Partition& partition, const metadata::PartitionState& state) {
+  // The controller marks the winner of an unclean election as recovering, until that leader has seen the mark.
+  const bool has_won_uncleanly = state.leader == this_node_ && state.leader_recovery_state != 0 &&
+                                 state.leader_epoch != partition.leadership().leader_epoch;
+  if (has_won_uncleanly) unclean_elections_.fetch_add(1, std::memory_order_relaxed);
+  if (Result<void> applied = partition.apply(state); !applied) {
+    logger_.error("{}: {}", partition.name().to_string(), applied.error().message());
+  }
+}
+
+void PartitionTable::erase_by_id(const Partition& partition) {
+  if (by_id_.erase({partition.topic_id(), partition.name().partition}) == 0) return;
+  const Partition::Traffic traffic = partition.traffic();
+  departed_.all += traffic;
+  departed_.by_topic[partition.topic_id()] += traffic;
+}
+
+TrafficTotals PartitionTable::traffic() const {
+  std::shared_lock lock(mu_);
+  TrafficTotals totals = departed_;
+  for (const auto& [key, partition] : by_id_) {
+    const Partition::Traffic traffic = partition->traffic();
+    totals.all += traffic;
+    totals.by_topic[key.topic_id] += traffic;
+  }
+  return totals;
+}
+
 void PartitionTable::remove(const std::shared_ptr<Partition>& partition) {
   {
     std::unique_lock lock(mu_);
     auto named = by_name_.find({partition->name().topic, partition->name().partition});
     if (named != by_name_.end() && named->second == partition) by_name_.erase(named);
-    by_id_.erase({partition->topic_id(), partition->name().partition});
+    erase_by_id(*partition);
   }
   partition->retire();
   remove_log(partition->name());

@@ -29,6 +29,12 @@ namespace cordwood::broker {
 
 class ReplicaHealer;
 
+// The traffic since the broker started. It includes partitions that have left, so that no number drops.
+struct TrafficTotals {
+  Partition::Traffic all;
+  std::map<Uuid, Partition::Traffic> by_topic;  // without deleted topics
+};
+
 class PartitionTable {
  public:
   // `config_of` gives a topic's log settings under an image (overrides over broker defaults).
@@ -56,6 +62,10 @@ class PartitionTable {
   // Whether it is ours and its log is still loading: it answers soon.
   bool is_loading(std::string_view topic, PartitionId partition) const;
   std::size_t loading() const { return loading_count_.load(std::memory_order_acquire); }
+
+  TrafficTotals traffic() const;
+  // How often an unclean election has made this broker a leader.
+  std::uint64_t unclean_elections() const { return unclean_elections_.load(std::memory_order_relaxed); }
 
   // The replicas, by topic id, that the controller must not elect. Call it on the thread of apply_image().
   using Withheld = std::set<std::pair<Uuid, PartitionId>>;
@@ -102,7 +112,9 @@ class PartitionTable {
   bool is_held(const TopicPartition& partition) const;
   Result<std::shared_ptr<storage::PartitionLog>> find_or_create_log(const metadata::TopicState& topic, PartitionId id,
                                                                     const metadata::Image& image, IsNew is_new);
+  void apply_state(Partition& partition, const metadata::PartitionState& state);
   void remove(const std::shared_ptr<Partition>& partition);
+  void erase_by_id(const Partition& partition);  // with mu_ held
   void remove_log(const TopicPartition& partition);
   void set_loading(const TopicPartition& partition, bool loading);
   // Gives the logs of every topic whose effective settings changed the new ones.
@@ -125,6 +137,8 @@ class PartitionTable {
   std::unordered_map<ById, std::shared_ptr<Partition>, Hash> by_id_;
   std::set<TopicPartition> loading_;  // by mu_
   std::atomic<std::size_t> loading_count_{0};
+  TrafficTotals departed_;  // by mu_; of the partitions that have left by_id_
+  std::atomic<std::uint64_t> unclean_elections_ = 0;
 };
 
 }  // namespace cordwood::broker

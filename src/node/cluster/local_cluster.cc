@@ -62,6 +62,10 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
   cluster->controller_ = TRY(
       ControllerServer::start(controller_environment, controller_config(base), broker::BrokerLocation::same_process));
   if (auto& limit = options.start.max_open_segments) *limit /= static_cast<std::size_t>(options.brokers);
+  options.hooks.before_start = [outer = std::move(options.hooks.before_start)](Node& node) {
+    node.set_controller_location(ControllerLocation::same_process);
+    if (outer) outer(node);
+  };
   options.hooks.after_stop = [&controller = cluster->controller_->controller(),
                               outer = std::move(options.hooks.after_stop)](const broker::Config& config) {
     // The controller need not wait for the session of a broker that is known to be gone.
