@@ -42,6 +42,7 @@ def _broker_package(payload: Payload, settings: Settings) -> Path:
         tree.add_file(COMPLETION_PATHS[shell], script)
     tree.add_file(f"usr/share/doc/cordwood/{notices.FILE_NAME}.gz", _gzip(payload.notices.encode()))
     tree.add_file("usr/share/doc/cordwood/examples/alerts.yml", SOURCE / "examples/prometheus/alerts.yml")
+    tree.add_file("usr/share/doc/cordwood/examples/grafana.json", SOURCE / "examples/grafana/cordwood.json")
     tree.add_file("usr/share/lintian/overrides/cordwood", FILES / "cordwood.lintian-overrides")
     depends = [f"libc6 (>= {elf.minimum_glibc(payload.binary)})", "passwd"]
     return _finish("cordwood", tree, depends, payload, settings)

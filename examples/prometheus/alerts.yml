@@ -29,12 +29,15 @@ groups:
         annotations:
           summary: "{{ $labels.directory }} uses {{ $value | humanizePercentage }} of its {{ $labels.resource }}."
 
+      - alert: CordwoodDiskBusy
+        expr: avg_over_time(cordwood_log_directory_device_busy_ratio[5m]) > 0.8
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.device }}, under {{ $labels.directory }}, is {{ $value | humanizePercentage }} busy."
+
       - alert: CordwoodStorageErrors
-        # The second part catches the first error, which creates the series.
-        expr: |
-          increase(kafka_network_requestmetrics_errors_total{error="KAFKA_STORAGE_ERROR"}[5m]) > 0
-          or (kafka_network_requestmetrics_errors_total{error="KAFKA_STORAGE_ERROR"}
-              unless kafka_network_requestmetrics_errors_total offset 5m)
+        expr: increase(kafka_network_requestmetrics_errors_total{error="KAFKA_STORAGE_ERROR"}[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.request }} requests fail because a disk is full or has failed."
@@ -148,6 +151,21 @@ groups:
         annotations:
           summary: "A transaction blocks read_committed consumers. Open the inspector's Transactions page."
 
+      - alert: CordwoodGroupAboutToLoseRecords
+        # The sum keeps the alert firing while the group moves to another coordinator.
+        expr: sum by (job, group, topic) (cordwood_group_lag_expiring) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} records of {{ $labels.topic }} will expire soon, unread by {{ $labels.group }}."
+
+      - alert: CordwoodGroupLostRecords
+        expr: sum by (job, group, topic) (cordwood_group_lag_deleted) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} records of {{ $labels.topic }} were deleted before {{ $labels.group }} read them."
+
       - alert: CordwoodSlowProduce
         expr: |
           histogram_quantile(0.99, rate(kafka_network_requestmetrics_totaltimems_bucket{request="Produce"}[5m])) > 500
@@ -155,6 +173,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The 99th percentile of Produce latency is {{ $value | humanize }} ms."
+
+      - alert: CordwoodMemoryLow
+        # Sessions are a cache, which is allowed to fill up.
+        expr: avg_over_time(cordwood_memory_used_bytes{use!="sessions"}[5m]) / cordwood_memory_limit_bytes > 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has little memory left for {{ $labels.use }}, so clients may have to wait."
 
       - alert: CordwoodFileDescriptorsLow
         expr: process_open_fds{job="cordwood"} / process_max_fds > 0.9

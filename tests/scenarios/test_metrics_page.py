@@ -1,6 +1,7 @@
 """docs/reference/monitoring.md and the alert rules agree with /metrics, and the storage metrics with the disk."""
 
 import contextlib
+import json
 import os
 import re
 import urllib.request
@@ -16,6 +17,8 @@ from security_keys import authority, password
 PAGE = (Path(harness.ROOT) / "docs/reference/monitoring.md").read_text()
 OPERATIONS = (Path(harness.ROOT) / "docs/guide/operations.md").read_text()
 RULES = (Path(harness.ROOT) / "examples/prometheus/alerts.yml").read_text()
+DASHBOARD = json.loads((Path(harness.ROOT) / "examples/grafana/cordwood.json").read_text())
+QUERIES = "\n".join(target["expr"] for panel in DASHBOARD["panels"] for target in panel.get("targets", []))
 INSPECTOR = {"cordwood.inspector.listener": "127.0.0.1:0"}
 TOPIC_AUTHORIZATION_FAILED = 29
 
@@ -46,7 +49,7 @@ def families(text):
             assert name not in found, f"{name} is declared twice"
             found[name] = (kind, None)
         elif not line.startswith("#"):
-            found[name] = (kind, (found[name][1] or set()) | set(re.findall(r'(\w+)="', line)) - {"le"})
+            found[name] = (kind, (found[name][1] or set()) | set(re.findall(r'(\w+)="', line)) - {"le", "quantile"})
     return found
 
 
@@ -67,8 +70,9 @@ def test_the_page_lists_exactly_the_metrics_of_a_broker(start_broker):
     assert {name: kind for name, (kind, _) in served.items()} == expected
     labels = {name: labels for name, (_, labels) in served.items() if labels is not None}
     assert labels == {name: DOCUMENTED[name][1] for name in labels}
-    # These need a throttle, 30 seconds of history, a file system with a fixed number of inodes, or a faulty replica.
-    may_be_empty = "throttle|growth|until_full|inodes|replica_state"
+    # These need a throttle, 30 seconds of history, a file system with a fixed number of inodes, a faulty replica,
+    # a block device, or a kernel that counts a process's disk traffic.
+    may_be_empty = "throttle|growth|until_full|inodes|replica_state|device_busy|linux_disk"
     assert all(re.search(may_be_empty, name) for name in served.keys() - labels.keys())
 
 
@@ -103,7 +107,7 @@ def test_the_page_lists_exactly_the_metrics_of_a_secured_broker(start_broker, tm
         assert served[name] == (kind, None if is_idle else labels), name
 
 
-@pytest.mark.parametrize("text", [RULES, PAGE], ids=["rules", "page"])
+@pytest.mark.parametrize("text", [RULES, PAGE, QUERIES], ids=["rules", "page", "dashboard"])
 def test_expressions_name_only_real_metrics_and_labels(text):
     selectors = re.findall(r"\b((?:cordwood|kafka|process)_\w*[a-z])\b(?:\{(\w+)[=!])?", text)
     assert len(selectors) >= 10

@@ -94,6 +94,7 @@ test_long_part() {
     pgo) prepare_release_tree; build_pgo; configure pgo CORDWOOD_TESTS=ON; run_part "$1" pgo ;;
     *)
       prepare_dev_tree all drivers; need_long_clients; need_old_kafka; need_packages iproute2; want_browser
+      [ "$1" != broker ] || need_prometheus
       CORDWOOD_SCRIPTS=3 run_part "$1" dev 1
       ;;
   esac

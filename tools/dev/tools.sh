@@ -69,6 +69,17 @@ EOT
   export PATH=$tools/bin:$PATH
 }
 
+# Prometheus and promtool, in build/tools/prometheus. The test starts the server itself, on loopback.
+need_prometheus() {
+  if command -v prometheus >/dev/null && command -v promtool >/dev/null; then return 0; fi
+  local packages=(prometheus)
+  ! can_install || update_package_lists
+  # From Debian 13 on, promtool has a package of its own.
+  if has_apt && [ "$(choose_package "promtool|prometheus")" = promtool ]; then packages+=(promtool); fi
+  unpack_packages prometheus "${packages[@]}"
+  export PATH=$tools/prometheus/usr/bin:$PATH
+}
+
 # Sets CHROMIUM if there is a browser or one can be installed. Without one, the page's tests are skipped.
 # The headless shell is preferred, because Debian's full browser depends on a desktop's services.
 want_browser() {
