@@ -229,4 +229,9 @@ std::uint32_t crc32_ieee(BytesView bytes) {
   return crc32_ieee_by_zlib(0, bytes);
 }
 
+std::uint32_t continue_crc32_ieee(std::uint32_t before, BytesView bytes) {
+  const std::uint32_t crc = crc32_ieee(bytes);
+  return before == 0 ? crc : static_cast<std::uint32_t>(::crc32_combine(before, crc, static_cast<z_off_t>(bytes.size())));
+}
+
 }  // namespace cordwood

@@ -64,6 +64,8 @@ ErrorCode error_code_of(record::ProduceFault fault) {
       return ErrorCode::UNSUPPORTED_COMPRESSION_TYPE;
     case record::ProduceFault::unknown_server_error:
       return ErrorCode::UNKNOWN_SERVER_ERROR;
+    case record::ProduceFault::memory_unavailable:
+      return ErrorCode::REQUEST_TIMED_OUT;
   }
   CHECK(false, "ProduceFault {}", static_cast<int>(fault));
 }

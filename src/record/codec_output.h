@@ -10,6 +10,15 @@
 
 namespace cordwood::record {
 
+// How much room to offer before anything is known of the inflated size.
+inline std::size_t first_guess(std::size_t compressed_size) {
+  return std::clamp<std::size_t>(compressed_size * 4, 4 * 1024, 1024 * 1024);
+}
+
+inline Error decompression_limit_error(std::size_t at_most) {
+  return Error{Errc::limit, fmt::format("the data decompresses to more than the limit of {} bytes", at_most)};
+}
+
 // Holds `out` longer than its contents while inflating; finish() (also done by the destructor) cuts it to what was
 // written. One byte more than the cap is offered, so that exceeding it can be told from just reaching it.
 class CodecOutput {
@@ -26,6 +35,7 @@ class CodecOutput {
   CodecOutput& operator=(const CodecOutput&) = delete;
 
   std::size_t written() const { return at_ - start_; }
+  std::size_t left() const { return at_most_ - std::min(at_most_, written()); }
   bool exceeded() const { return written() > at_most_; }
 
   // Room for at least one and, if the cap allows, `wanted` bytes. Valid until the next call.
@@ -41,6 +51,8 @@ class CodecOutput {
     }
     return MutableBytesView(out_).subspan(at_, end_ - at_);
   }
+  // For a codec that can fill any amount of room.
+  MutableBytesView some_room(std::size_t compressed_size) { return room(first_guess(compressed_size)); }
   void advance(std::size_t count) { at_ += count; }
   void append(BytesView bytes) {
     if (bytes.empty()) return;
@@ -57,9 +69,7 @@ class CodecOutput {
     if (!overwrites_) out_.resize(at_);
   }
 
-  Error limit_error() const {
-    return Error{Errc::limit, fmt::format("the data decompresses to more than the limit of {} bytes", at_most_)};
-  }
+  Error limit_error() const { return decompression_limit_error(at_most_); }
 
  private:
   // From here on the buffer grows by a quarter. Doubling would briefly need three times the inflated size.
@@ -72,10 +82,5 @@ class CodecOutput {
   std::size_t at_most_;
   bool overwrites_ = false;
 };
-
-// How much room to offer before anything is known of the inflated size.
-inline std::size_t first_guess(std::size_t compressed_size) {
-  return std::clamp<std::size_t>(compressed_size * 4, 4 * 1024, 1024 * 1024);
-}
 
 }  // namespace cordwood::record

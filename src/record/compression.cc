@@ -4,6 +4,7 @@
 
 #include "record/codec_output.h"
 #include "record/codecs.h"
+#include "record/stream/stream_codecs.h"
 
 namespace cordwood::record {
 namespace {
@@ -33,6 +34,31 @@ void compress(const CompressionSettings& settings, BytesView plain, ByteVector& 
       return;
   }
   CHECK(false, "compression settings name codec {}", static_cast<int>(settings.codec));
+}
+
+StreamEncoder make_encoder(const CompressionSettings& settings, std::size_t expected_bytes, WorkMemory& memory) {
+  switch (settings.codec) {
+    case Codec::none:
+      return [](BytesView block, BlockPlace, ByteVector& out) {
+        out.insert(out.end(), block.begin(), block.end());
+        return Result<void>();
+      };
+    case Codec::gzip:
+      return make_gzip_encoder(settings.level.value_or(kDefaultGzipLevel));
+    case Codec::snappy:
+      return make_snappy_encoder();
+    case Codec::lz4:
+      return make_lz4_encoder(settings.level.value_or(kDefaultLz4Level));
+    case Codec::zstd:
+      return make_zstd_encoder(settings.level.value_or(kDefaultZstdLevel), expected_bytes, memory);
+  }
+  CHECK(false, "compression settings name codec {}", static_cast<int>(settings.codec));
+}
+
+std::size_t compressor_bytes(const CompressionSettings& settings, std::size_t plain_bytes) {
+  constexpr std::size_t kMaxOtherCompressorBytes = 512 * KiB;
+  if (settings.codec != Codec::zstd) return kMaxOtherCompressorBytes;
+  return zstd_compressor_bytes(settings.level.value_or(kDefaultZstdLevel), plain_bytes);
 }
 
 Result<void> decompress_gzip(BytesView compressed, std::size_t at_most, ByteVector& out) {

@@ -10,6 +10,7 @@
 #include "record/codec_output.h"
 #include "record/codecs.h"
 #include "record/little_endian.h"
+#include "record/stream/stream_codecs.h"
 
 namespace cordwood::record {
 namespace {
@@ -38,12 +39,30 @@ class Deflater {
   Deflater(const Deflater&) = delete;
   Deflater& operator=(const Deflater&) = delete;
 
-  void run(BytesView plain, int level, ByteVector& out) {
+  void reset(int level) {
     CHECK(deflateReset(&stream_) == Z_OK, "deflateReset");
     if (level != level_) {
       CHECK(deflateParams(&stream_, level, Z_DEFAULT_STRATEGY) == Z_OK, "gzip level {}", level);
       level_ = level;
     }
+  }
+
+  // Continues the stream that reset() has begun.
+  void add(BytesView plain, int flush, ByteVector& out) {
+    constexpr std::size_t kRoom = 32 * KiB;
+    stream_.next_in = zlib_in(plain.data());
+    stream_.avail_in = static_cast<uInt>(plain.size());
+    do {
+      out.resize(out.size() + kRoom);
+      stream_.next_out = zlib_out(out.data() + out.size() - kRoom);
+      stream_.avail_out = kRoom;
+      CHECK(deflate(&stream_, flush) != Z_STREAM_ERROR, "deflate of {} bytes", plain.size());
+      out.resize(out.size() - stream_.avail_out);
+    } while (stream_.avail_out == 0);
+  }
+
+  void run(BytesView plain, int level, ByteVector& out) {
+    reset(level);
     // zlib counts its input and output in 32 bits; a batch is below 2^31, and its bound is too for all but the last
     // MiB.
     std::size_t bound = deflateBound(&stream_, static_cast<uLong>(plain.size()));
@@ -105,36 +124,7 @@ class Inflater {
   Inflater(const Inflater&) = delete;
   Inflater& operator=(const Inflater&) = delete;
 
-  // Inflates one member from the front of `input` and drops it there.
-  Result<void> member(BytesView& input, CodecOutput& output) {
-    input = input.subspan(TRY(member_header_size(input)));
-    CHECK(inflateReset(&stream_) == Z_OK, "inflateReset");
-    stream_.next_in = zlib_in(input.data());
-    stream_.avail_in = static_cast<uInt>(input.size());
-    const std::size_t before = output.written();
-    for (;;) {
-      MutableBytesView room = output.room(first_guess(input.size()));
-      std::size_t offered = std::min<std::size_t>(room.size(), UINT32_MAX);
-      stream_.next_out = zlib_out(room.data());
-      stream_.avail_out = static_cast<uInt>(offered);
-      int answer = inflate(&stream_, Z_NO_FLUSH);
-      if (answer != Z_OK && answer != Z_STREAM_END && answer != Z_BUF_ERROR)
-        return Error{Errc::corrupt, fmt::format("gzip: {}", stream_.msg != nullptr ? stream_.msg : "bad data")};
-      output.advance(offered - stream_.avail_out);
-      if (output.exceeded()) return output.limit_error();
-      if (answer == Z_STREAM_END) break;
-      if (stream_.avail_in == 0 && stream_.avail_out != 0) return Error{Errc::corrupt, "gzip: the data ends early"};
-    }
-    input = input.last(stream_.avail_in);
-    if (input.size() < kTrailerSize) return Error{Errc::corrupt, "gzip: the data ends inside the trailer"};
-    BytesView inflated = output.since(before);
-    if (load_le32(input, 0) != crc32_ieee(inflated))
-      return Error{Errc::corrupt, "gzip: the data does not match its checksum"};
-    if (load_le32(input, 4) != static_cast<std::uint32_t>(inflated.size()))
-      return Error{Errc::corrupt, "gzip: the data does not match its size"};
-    input = input.subspan(kTrailerSize);
-    return {};
-  }
+  z_stream& stream() { return stream_; }
 
  private:
   z_stream stream_{};
@@ -145,26 +135,109 @@ bool another_member(BytesView bytes) {
   return bytes.size() > kMemberHeader.size() + kTrailerSize && member_header_size(bytes).has_value();
 }
 
+class GzipReader {
+ public:
+  GzipReader(Inflater& inflater, BytesView compressed) : stream_(inflater.stream()), input_(compressed) {}
+
+  // Returns true at the end of the data.
+  template <class Output>
+  Result<bool> step(Output& output) {
+    if (!is_in_member_) TRY(start_member());
+    MutableBytesView room = output.some_room(input_.size());
+    std::size_t offered = std::min<std::size_t>(room.size(), UINT32_MAX);
+    stream_.next_out = zlib_out(room.data());
+    stream_.avail_out = static_cast<uInt>(offered);
+    int answer = inflate(&stream_, Z_NO_FLUSH);
+    if (answer != Z_OK && answer != Z_STREAM_END && answer != Z_BUF_ERROR)
+      return Error{Errc::corrupt, fmt::format("gzip: {}", stream_.msg != nullptr ? stream_.msg : "bad data")};
+    const BytesView inflated = room.first(offered - stream_.avail_out);
+    output.advance(inflated.size());
+    if (output.exceeded()) return output.limit_error();
+    crc_ = continue_crc32_ieee(crc_, inflated);
+    size_ += static_cast<std::uint32_t>(inflated.size());
+    if (answer == Z_STREAM_END) {
+      TRY(end_member());
+      return !another_member(input_);
+    }
+    if (stream_.avail_in == 0 && stream_.avail_out != 0) return Error{Errc::corrupt, "gzip: the data ends early"};
+    return false;
+  }
+
+ private:
+  Result<void> start_member() {
+    if (input_.size() > UINT32_MAX) return Error{Errc::limit, "gzip: more than 4 GiB of input"};
+    input_ = input_.subspan(TRY(member_header_size(input_)));
+    CHECK(inflateReset(&stream_) == Z_OK, "inflateReset");
+    stream_.next_in = zlib_in(input_.data());
+    stream_.avail_in = static_cast<uInt>(input_.size());
+    crc_ = size_ = 0;
+    is_in_member_ = true;
+    return {};
+  }
+
+  Result<void> end_member() {
+    input_ = input_.last(stream_.avail_in);
+    if (input_.size() < kTrailerSize) return Error{Errc::corrupt, "gzip: the data ends inside the trailer"};
+    if (load_le32(input_, 0) != crc_) return Error{Errc::corrupt, "gzip: the data does not match its checksum"};
+    if (load_le32(input_, 4) != size_) return Error{Errc::corrupt, "gzip: the data does not match its size"};
+    input_ = input_.subspan(kTrailerSize);
+    is_in_member_ = false;
+    return {};
+  }
+
+  z_stream& stream_;
+  BytesView input_;
+  bool is_in_member_ = false;
+  // Of the member so far. The size wraps, as it does in the trailer.
+  std::uint32_t crc_ = 0;
+  std::uint32_t size_ = 0;
+};
+
+void append_member_header(ByteVector& out) {
+  BytesView header = std::as_bytes(std::span(kMemberHeader));
+  out.insert(out.end(), header.begin(), header.end());
+}
+
 }  // namespace
 
 void compress_gzip(BytesView plain, int level, ByteVector& out) {
   thread_local std::unique_ptr<Deflater> deflater;
   if (!deflater) deflater = std::make_unique<Deflater>();
-  BytesView header = std::as_bytes(std::span(kMemberHeader));
-  out.insert(out.end(), header.begin(), header.end());
+  append_member_header(out);
   deflater->run(plain, level, out);
   append_le32(out, crc32_ieee(plain));
   append_le32(out, static_cast<std::uint32_t>(plain.size()));
 }
 
+StreamEncoder make_gzip_encoder(int level) {
+  auto deflater = std::make_shared<Deflater>();
+  deflater->reset(level);
+  return [deflater, crc = 0U, size = 0U](BytesView block, BlockPlace place, ByteVector& out) mutable {
+    if (place.is_first) append_member_header(out);
+    deflater->add(block, place.is_last ? Z_FINISH : Z_NO_FLUSH, out);
+    crc = continue_crc32_ieee(crc, block);
+    size += static_cast<std::uint32_t>(block.size());
+    if (place.is_last) {
+      append_le32(out, crc);
+      append_le32(out, size);
+    }
+    return Result<void>();
+  };
+}
+
 Result<void> codec_detail::read_gzip(BytesView compressed, CodecOutput& output) {
   thread_local std::unique_ptr<Inflater> inflater;
   if (!inflater) inflater = std::make_unique<Inflater>();
-  if (compressed.size() > UINT32_MAX) return Error{Errc::limit, "gzip: more than 4 GiB of input"};
-  do {
-    TRY(inflater->member(compressed, output));
-  } while (another_member(compressed));
+  GzipReader reader(*inflater, compressed);
+  for (bool has_ended = false; !has_ended;) has_ended = TRY(reader.step(output));
   return {};
+}
+
+StreamDecoder make_gzip_decoder(BytesView compressed) {
+  auto inflater = std::make_shared<Inflater>();
+  return [inflater, reader = GzipReader(*inflater, compressed)](StreamOutput& output) mutable {
+    return reader.step(output);
+  };
 }
 
 }  // namespace cordwood::record

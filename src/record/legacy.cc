@@ -1,19 +1,16 @@
 #include "record/legacy.h"
 
+#include <algorithm>
+
 #include "base/crc32c.h"
 #include "record/codecs.h"
 #include "record/compression.h"
 #include "record/record_walk.h"
+#include "record/stream/plain_stream.h"
 #include "record/walk.h"
 
 namespace cordwood::record {
 namespace {
-
-// One message out of the inside of a wrapper, with the offset as it stands there.
-struct InnerMessage {
-  std::int64_t relative_offset = 0;
-  LegacyMessage message;
-};
 
 Result<std::optional<BytesView>> nullable(ByteReader& reader, const char* field) {
   std::int32_t size = reader.i32();
@@ -24,36 +21,82 @@ Result<std::optional<BytesView>> nullable(ByteReader& reader, const char* field)
   return std::optional<BytesView>(bytes);
 }
 
-Result<void> inflate(const LegacyMessage& wrapper, const DecompressionLimits& limits, ByteVector& out) {
-  std::optional<Codec> codec = codec_from_bits(wrapper.codec_bits());
-  if (!codec) return Error{Errc::unsupported, fmt::format("unknown compression codec {}", wrapper.codec_bits())};
-  if (*codec == Codec::zstd) return Error{Errc::corrupt, "zstd is not allowed in message formats v0 and v1"};
-  if (wrapper.magic == 0 && *codec == Codec::lz4)
-    return decompress_lz4(*wrapper.value, static_cast<std::size_t>(limits.largest_batch.value), out,
-                          Lz4HeaderChecksum::ignored);
-  return decompress(*codec, *wrapper.value, limits.largest_batch, out);
-}
+// Decompressed bytes with the interface of PlainStream.
+class WholePlain {
+ public:
+  explicit WholePlain(BytesView bytes) : bytes_(bytes) {}
+  BytesView peek(std::size_t /*min_size*/) const { return bytes_; }
+  void consume(std::size_t count) { bytes_ = bytes_.subspan(count); }
+
+ private:
+  BytesView bytes_;
+};
 
 // The messages inside a wrapper. An incomplete one at the end is dropped, as Kafka does.
-Result<std::vector<InnerMessage>> read_inner(const LegacyMessage& wrapper, BytesView plain) {
-  std::vector<InnerMessage> inner;
-  while (plain.size() >= kLogOverhead) {
-    auto length = load_be<std::int32_t>(plain, kBatchLength);
+template <class Plain>
+Result<Walk> read_inner(const LegacyMessage& wrapper, Plain& plain, const std::function<Walk(const LegacyMessage&)>& visit) {
+  while (plain.peek(kLogOverhead).size() >= kLogOverhead) {
+    auto length = load_be<std::int32_t>(plain.peek(kLogOverhead), kBatchLength);
     if (length < kSmallestLength)
       return Error{Errc::corrupt, fmt::format("an inner message has the invalid length {}", length)};
     std::size_t size = static_cast<std::size_t>(length) + kLogOverhead;
-    if (size > plain.size()) break;
-    LegacyMessage message = TRY(parse_legacy(plain.first(size)));
+    const BytesView bytes = plain.peek(size);
+    if (size > bytes.size()) break;
+    LegacyMessage message = TRY(parse_legacy(bytes.first(size)));
     if (message.magic != wrapper.magic)
       return Error{Errc::corrupt, fmt::format("a message with magic {} is inside a wrapper with magic {}",
                                               message.magic, wrapper.magic)};
     if (message.codec_bits() != 0) return Error{Errc::corrupt, "an inner message is itself compressed"};
-    inner.push_back({message.offset.value, message});
-    plain = plain.subspan(size);
+    if (visit(message) == Walk::stop) return Walk::stop;
+    plain.consume(size);
   }
-  if (inner.empty()) return Error{Errc::corrupt, "a compressed message holds no messages"};
-  return inner;
+  return Walk::go_on;
 }
+
+// A small wrapper is decompressed once. A large one is decompressed as a stream for each walk.
+class InnerMessages {
+ public:
+  InnerMessages(const LegacyMessage& wrapper, const DecompressionLimits& limits) : wrapper_(wrapper), limits_(limits) {}
+
+  Result<void> open() {
+    std::optional<Codec> codec = codec_from_bits(wrapper_.codec_bits());
+    if (!codec) return Error{Errc::unsupported, fmt::format("unknown compression codec {}", wrapper_.codec_bits())};
+    if (*codec == Codec::zstd) return Error{Errc::corrupt, "zstd is not allowed in message formats v0 and v1"};
+    codec_ = *codec;
+    const ByteCount max_bytes = std::min(limits_.largest_batch, limits_.max_whole_batch);
+    const Result<void> inflated =
+        codec_ == Codec::lz4
+            ? decompress_lz4(*wrapper_.value, static_cast<std::size_t>(max_bytes.value), scratch_.bytes(), checksum())
+            : decompress(codec_, *wrapper_.value, max_bytes, scratch_.bytes());
+    is_large_ = !inflated && inflated.error().code == Errc::limit;
+    return is_large_ ? Result<void>() : inflated;
+  }
+
+  Result<void> walk(const std::function<Walk(const LegacyMessage&)>& visit) {
+    if (!is_large_) {
+      WholePlain plain(scratch_.bytes());
+      TRY(read_inner(wrapper_, plain, visit));
+      return {};
+    }
+    WorkMemory memory(limits_);
+    PlainStream plain(codec_, *wrapper_.value, limits_.largest_batch, memory, checksum());
+    const Result<Walk> walked = read_inner(wrapper_, plain, visit);
+    if (!walked || *walked == Walk::go_on) TRY(plain.drain());
+    if (!walked) return walked.error();
+    return {};
+  }
+
+ private:
+  Lz4HeaderChecksum checksum() const {
+    return wrapper_.magic == 0 ? Lz4HeaderChecksum::ignored : Lz4HeaderChecksum::required;
+  }
+
+  const LegacyMessage& wrapper_;
+  const DecompressionLimits& limits_;
+  Codec codec_ = Codec::none;
+  ScratchBuffer scratch_;
+  bool is_large_ = false;
+};
 
 }  // namespace
 
@@ -99,30 +142,33 @@ Result<void> for_each_legacy_record(BytesView entry, const std::function<Walk(co
     return {};
   }
   if (!outer.value) return Error{Errc::corrupt, "a compressed message has no value"};
-  ScratchBuffer scratch;
-  TRY(inflate(outer, limits, scratch.bytes()));
-  std::vector<InnerMessage> inner = TRY(read_inner(outer, scratch.bytes()));
+  InnerMessages inner(outer, limits);
+  TRY(inner.open());
+  std::optional<Offset> last_inner_offset;
+  TRY(inner.walk([&](const LegacyMessage& message) {
+    last_inner_offset = message.offset;
+    return Walk::go_on;
+  }));
+  if (!last_inner_offset) return Error{Errc::corrupt, "a compressed message holds no messages"};
 
   // Magic 0 writes absolute offsets inside, magic 1 relative ones; the wrapper has the last record's absolute offset. A
   // wrapper at 0 is taken for a base of 0, because an old client wrote that.
   std::int64_t base = 0;
   if (outer.magic == 1 && outer.offset.value != 0) {
-    std::int64_t last = inner.back().relative_offset;
+    std::int64_t last = last_inner_offset->value;
     if (last < 0 || outer.offset.value < last)
       return Error{Errc::corrupt,
                    fmt::format("the wrapper's offset {} is lower than its last inner offset {}", outer.offset, last)};
     base = outer.offset.value - last;
   }
-  for (const InnerMessage& message : inner) {
+  return inner.walk([&](const LegacyMessage& message) {
     LegacyRecord record;
-    record.offset = {add_wrapping(base, message.relative_offset)};
-    record.timestamp =
-        outer.timestamp_type() == TimestampType::log_append_time ? outer.timestamp : message.message.timestamp;
-    record.key = message.message.key;
-    record.value = message.message.value;
-    if (visit(record) == Walk::stop) return {};
-  }
-  return {};
+    record.offset = {add_wrapping(base, message.offset.value)};
+    record.timestamp = outer.timestamp_type() == TimestampType::log_append_time ? outer.timestamp : message.timestamp;
+    record.key = message.key;
+    record.value = message.value;
+    return visit(record);
+  });
 }
 
 Result<Offset> legacy_base_offset(BytesView entry, const DecompressionLimits& limits) {

@@ -40,7 +40,7 @@ ByteVector wrapper(std::int8_t magic, std::int64_t offset, std::uint8_t attribut
 }
 
 // "offset@timestamp key=value" for each record, or the error.
-std::string records_of(BytesView entry, const DecompressionLimits& limits = {}) {
+std::string records_read(BytesView entry, const DecompressionLimits& limits) {
   std::string seen;
   auto shown = [](const std::optional<BytesView>& bytes) { return bytes ? std::string(as_text(*bytes)) : "null"; };
   Result<void> walked = for_each_legacy_record(
@@ -52,6 +52,15 @@ std::string records_of(BytesView entry, const DecompressionLimits& limits = {}) 
       },
       limits);
   if (!walked) return fmt::format("{}: {}", to_string(walked.error().code), walked.error().what);
+  return seen;
+}
+
+// The same, and a stream must agree.
+std::string records_of(BytesView entry, const DecompressionLimits& limits = {}) {
+  std::string seen = records_read(entry, limits);
+  DecompressionLimits streaming = limits;
+  streaming.max_whole_batch = {0};
+  EXPECT_EQ(records_read(entry, streaming), seen);
   return seen;
 }
 

@@ -5,10 +5,12 @@
 #include <lz4hc.h>
 
 #include <memory>
+#include <optional>
 
 #include "record/codec_output.h"
 #include "record/codecs.h"
 #include "record/little_endian.h"
+#include "record/stream/stream_codecs.h"
 
 namespace cordwood::record {
 namespace {
@@ -18,6 +20,7 @@ constexpr std::uint8_t kFlags = 0x60;            // version 01, independent bloc
 constexpr std::uint8_t kBlockDescriptor = 0x40;  // 64 KiB
 constexpr std::size_t kWrittenBlockSize = 64 * 1024;
 constexpr std::uint32_t kStoredBit = 0x80000000;  // of a block's size: the block is not compressed
+constexpr std::uint32_t kLz4EndMark = 0;
 constexpr int kFastLevel = 9;
 
 const char* lz4_chars(const std::byte* bytes) {
@@ -81,33 +84,15 @@ Result<FrameHeader> read_frame_header(BytesView bytes, Lz4HeaderChecksum checksu
   return header;
 }
 
-}  // namespace
-
-std::uint32_t xxhash32(BytesView bytes) {
-  constexpr std::uint32_t kP1 = 0x9e3779b1, kP2 = 0x85ebca77, kP3 = 0xc2b2ae3d, kP4 = 0x27d4eb2f, kP5 = 0x165667b1;
-  auto rotate = [](std::uint32_t value, int by) { return (value << by) | (value >> (32 - by)); };
-  std::size_t at = 0;
-  std::uint32_t hash = kP5;
-  if (bytes.size() >= 16) {
-    std::uint32_t lanes[4] = {kP1 + kP2, kP2, 0, 0u - kP1};
-    for (; at + 16 <= bytes.size(); at += 16)
-      for (std::size_t i = 0; i < 4; ++i) lanes[i] = rotate(lanes[i] + load_le32(bytes, at + 4 * i) * kP2, 13) * kP1;
-    hash = rotate(lanes[0], 1) + rotate(lanes[1], 7) + rotate(lanes[2], 12) + rotate(lanes[3], 18);
-  }
-  hash += static_cast<std::uint32_t>(bytes.size());
-  for (; at + 4 <= bytes.size(); at += 4) hash = rotate(hash + load_le32(bytes, at) * kP3, 17) * kP4;
-  for (; at < bytes.size(); ++at) hash = rotate(hash + std::to_integer<std::uint32_t>(bytes[at]) * kP5, 11) * kP1;
-  hash = (hash ^ (hash >> 15)) * kP2;
-  hash = (hash ^ (hash >> 13)) * kP3;
-  return hash ^ (hash >> 16);
-}
-
-void compress_lz4(BytesView plain, int level, ByteVector& out) {
+void append_lz4_header(ByteVector& out) {
   append_le32(out, kFrameMagic);
   std::size_t descriptor = out.size();
   out.push_back(std::byte{kFlags});
   out.push_back(std::byte{kBlockDescriptor});
   out.push_back(std::byte{header_checksum(BytesView(out).subspan(descriptor))});
+}
+
+void append_lz4_blocks(BytesView plain, int level, ByteVector& out) {
   while (!plain.empty()) {
     BytesView block = plain.first(std::min(plain.size(), kWrittenBlockSize));
     plain = plain.subspan(block.size());
@@ -124,29 +109,41 @@ void compress_lz4(BytesView plain, int level, ByteVector& out) {
     store_be<std::uint32_t>(out, at, __builtin_bswap32(tag));
     out.resize(at + 4 + size);
   }
-  append_le32(out, 0);  // the end mark
 }
 
-Result<void> codec_detail::read_lz4(BytesView compressed, CodecOutput& output, Lz4HeaderChecksum checksum) {
-  FrameHeader header = TRY(read_frame_header(compressed, checksum));
-  compressed = compressed.subspan(header.size);
-  for (;;) {
-    if (compressed.size() < 4) return Error{Errc::corrupt, "lz4: the data ends without an end mark"};
-    std::uint32_t tag = load_le32(compressed, 0);
-    compressed = compressed.subspan(4);
+class Lz4Reader {
+ public:
+  Lz4Reader(BytesView compressed, Lz4HeaderChecksum checksum) : input_(compressed), checksum_(checksum) {}
+
+  // Reads one block. Returns true at the end of the data.
+  template <class Output>
+  Result<bool> step(Output& output) {
+    if (!header_) {
+      header_ = TRY(read_frame_header(input_, checksum_));
+      input_ = input_.subspan(header_->size);
+    }
+    const FrameHeader& header = *header_;
+    if (input_.size() < 4) return Error{Errc::corrupt, "lz4: the data ends without an end mark"};
+    std::uint32_t tag = load_le32(input_, 0);
+    input_ = input_.subspan(4);
     std::size_t size = tag & ~kStoredBit;
-    if (size == 0) break;
+    if (size == 0) {
+      // What follows the end mark (a content checksum, another frame) is not looked at, as Kafka does not.
+      if (header.content_checksum && input_.size() < 4)
+        return Error{Errc::corrupt, "lz4: the data ends inside the content checksum"};
+      return true;
+    }
     if (size > header.largest_block)
       return Error{Errc::corrupt, fmt::format("lz4: a block has {} bytes, more than the frame's limit of {}", size,
                                               header.largest_block)};
-    if (size > compressed.size()) return Error{Errc::corrupt, "lz4: the data ends inside a block"};
-    BytesView block = compressed.first(size);
-    compressed = compressed.subspan(size);
+    if (size > input_.size()) return Error{Errc::corrupt, "lz4: the data ends inside a block"};
+    BytesView block = input_.first(size);
+    input_ = input_.subspan(size);
     if (header.block_checksum) {
-      if (compressed.size() < 4) return Error{Errc::corrupt, "lz4: the data ends inside a block checksum"};
-      if (load_le32(compressed, 0) != xxhash32(block))
+      if (input_.size() < 4) return Error{Errc::corrupt, "lz4: the data ends inside a block checksum"};
+      if (load_le32(input_, 0) != xxhash32(block))
         return Error{Errc::corrupt, "lz4: a block does not match its checksum"};
-      compressed = compressed.subspan(4);
+      input_ = input_.subspan(4);
     }
     if ((tag & kStoredBit) != 0) {
       output.append(block);
@@ -170,11 +167,60 @@ Result<void> codec_detail::read_lz4(BytesView compressed, CodecOutput& output, L
       output.advance(static_cast<std::size_t>(inflated));
     }
     if (output.exceeded()) return output.limit_error();
+    return false;
   }
-  // What follows the end mark (a content checksum, another frame) is not looked at, as Kafka does not.
-  if (header.content_checksum && compressed.size() < 4)
-    return Error{Errc::corrupt, "lz4: the data ends inside the content checksum"};
+
+ private:
+  BytesView input_;
+  Lz4HeaderChecksum checksum_;
+  std::optional<FrameHeader> header_;
+};
+
+}  // namespace
+
+std::uint32_t xxhash32(BytesView bytes) {
+  constexpr std::uint32_t kP1 = 0x9e3779b1, kP2 = 0x85ebca77, kP3 = 0xc2b2ae3d, kP4 = 0x27d4eb2f, kP5 = 0x165667b1;
+  auto rotate = [](std::uint32_t value, int by) { return (value << by) | (value >> (32 - by)); };
+  std::size_t at = 0;
+  std::uint32_t hash = kP5;
+  if (bytes.size() >= 16) {
+    std::uint32_t lanes[4] = {kP1 + kP2, kP2, 0, 0u - kP1};
+    for (; at + 16 <= bytes.size(); at += 16)
+      for (std::size_t i = 0; i < 4; ++i) lanes[i] = rotate(lanes[i] + load_le32(bytes, at + 4 * i) * kP2, 13) * kP1;
+    hash = rotate(lanes[0], 1) + rotate(lanes[1], 7) + rotate(lanes[2], 12) + rotate(lanes[3], 18);
+  }
+  hash += static_cast<std::uint32_t>(bytes.size());
+  for (; at + 4 <= bytes.size(); at += 4) hash = rotate(hash + load_le32(bytes, at) * kP3, 17) * kP4;
+  for (; at < bytes.size(); ++at) hash = rotate(hash + std::to_integer<std::uint32_t>(bytes[at]) * kP5, 11) * kP1;
+  hash = (hash ^ (hash >> 15)) * kP2;
+  hash = (hash ^ (hash >> 13)) * kP3;
+  return hash ^ (hash >> 16);
+}
+
+void compress_lz4(BytesView plain, int level, ByteVector& out) {
+  append_lz4_header(out);
+  append_lz4_blocks(plain, level, out);
+  append_le32(out, kLz4EndMark);
+}
+
+StreamEncoder make_lz4_encoder(int level) {
+  static_assert(kEncoderBlockBytes % kWrittenBlockSize == 0);
+  return [level](BytesView block, BlockPlace place, ByteVector& out) {
+    if (place.is_first) append_lz4_header(out);
+    append_lz4_blocks(block, level, out);
+    if (place.is_last) append_le32(out, kLz4EndMark);
+    return Result<void>();
+  };
+}
+
+Result<void> codec_detail::read_lz4(BytesView compressed, CodecOutput& output, Lz4HeaderChecksum checksum) {
+  Lz4Reader reader(compressed, checksum);
+  for (bool has_ended = false; !has_ended;) has_ended = TRY(reader.step(output));
   return {};
+}
+
+StreamDecoder make_lz4_decoder(BytesView compressed, Lz4HeaderChecksum checksum) {
+  return [reader = Lz4Reader(compressed, checksum)](StreamOutput& output) mutable { return reader.step(output); };
 }
 
 }  // namespace cordwood::record

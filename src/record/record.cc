@@ -1,5 +1,7 @@
 #include "record/record.h"
 
+#include <algorithm>
+
 #include "record/compression.h"
 #include "record/record_walk.h"
 
@@ -63,6 +65,15 @@ Result<BytesView> plain_records(const BatchView& batch, const BatchHeader& heade
   if (*codec == Codec::none || header.record_count == 0) return batch.payload();
   TRY(decompress(*codec, batch.payload(), limits.largest_batch, scratch.bytes()));
   return BytesView(scratch.bytes());
+}
+
+Result<std::optional<BytesView>> plain_records_if_small(const BatchView& batch, const BatchHeader& header,
+                                                        const DecompressionLimits& limits, ScratchBuffer& scratch) {
+  const ByteCount max_bytes = std::min(limits.largest_batch, limits.max_whole_batch);
+  const Result<BytesView> plain = plain_records(batch, header, {.largest_batch = max_bytes}, scratch);
+  if (plain) return std::optional(*plain);
+  if (plain.error().code != Errc::limit || max_bytes == limits.largest_batch) return plain.error();
+  return std::optional<BytesView>();
 }
 
 Result<void> for_each_record(const BatchView& batch, const std::function<Walk(const RecordView&)>& visit,

@@ -10,6 +10,10 @@
 #include "base/types.h"
 #include "record/batch.h"
 
+namespace cordwood {
+class MemoryPool;
+}
+
 namespace cordwood::record {
 
 struct HeaderView {
@@ -29,17 +33,25 @@ struct RecordView {
   std::vector<HeaderView> headers;
 };
 
+enum class WhenMemoryIsShort { exceed_budget, fail };
+
 // Caps for bytes that claim to be compressed. Compressed data may be a bomb, so both are checked while inflating.
 struct DecompressionLimits {
   ByteCount largest_batch{1 * GiB};                  // all records of a batch
   ByteCount largest_record{2'147'483'639};           // max.decompressed.message.bytes: > is refused
+  // A batch that decompresses to more than this is read as a stream. If that takes more memory than this too, as a large
+  // record or zstd window does, the rest is reserved from `memory`, which may be null.
+  ByteCount max_whole_batch{4 * MiB};
+  MemoryPool* memory = nullptr;
+  WhenMemoryIsShort when_memory_is_short = WhenMemoryIsShort::exceed_budget;
 };
 
 enum class Walk { go_on, stop };
 
 // Calls `visit` for each record in order. Checks each record's structure and that exactly record_count records fill the
-// payload. Errors: corrupt with the index of the record; unsupported for codec bits 5-7; limit for a bomb.
-// The records before a bad one have been visited by then.
+// payload. Errors: corrupt with the index of the record; unsupported for codec bits 5-7; limit for a bomb; locked if
+// the memory is short. The records before a bad one have been visited by then. A large batch is decompressed as a stream,
+// so its records before corrupt compressed data, or before the limit, have been visited too.
 Result<void> for_each_record(const BatchView& batch, const std::function<Walk(const RecordView&)>& visit,
                              const DecompressionLimits& limits = {});
 

@@ -6,6 +6,8 @@
 // Threads: safe for all; the only state is on the caller's stack.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 
 #include "base/bytes.h"
@@ -47,6 +49,16 @@ struct RecordShape {
   bool has_key() const { return key_size >= 0; }
   BytesView key_bytes() const { return {key, static_cast<std::size_t>(has_key() ? key_size : 0)}; }
 };
+
+inline Offset offset_of(const BatchHeader& header, const RecordShape& shape) {
+  return {add_wrapping(header.base_offset.value, shape.offset_delta)};
+}
+
+// The timestamp that readers see: with log append time, that of the batch.
+inline TimestampMs timestamp_of(const BatchHeader& header, const RecordShape& shape) {
+  if (header.timestamp_type() == TimestampType::log_append_time) return header.max_timestamp;
+  return {add_wrapping(header.base_timestamp.value, shape.timestamp_delta)};
+}
 
 namespace walk_detail {
 
@@ -252,6 +264,14 @@ class ScratchBuffer {
 Result<BytesView> plain_records(const BatchView& batch, const BatchHeader& header, const DecompressionLimits& limits,
                                 ScratchBuffer& scratch);
 
+// The same, but returns nothing if the records decompress to more than `limits.max_whole_batch`.
+Result<std::optional<BytesView>> plain_records_if_small(const BatchView& batch, const BatchHeader& header,
+                                                        const DecompressionLimits& limits, ScratchBuffer& scratch);
+
+// for_each_record() for a batch for which plain_records_if_small() has returned nothing. It holds one record at a time.
+Result<void> stream_records(const BatchView& batch, const std::function<Walk(const RecordView&)>& visit,
+                            const DecompressionLimits& limits);
+
 Error structure_error(const WalkEnd& end);
 
 // for_each_record() without std::function: `visit` is any callable of Walk(const RecordView&).
@@ -259,10 +279,11 @@ template <class Visit>
 Result<void> walk_records(const BatchView& batch, Visit&& visit, const DecompressionLimits& limits = {}) {
   BatchHeader header = batch.header();
   ScratchBuffer scratch;
-  BytesView plain = TRY(plain_records(batch, header, limits, scratch));
+  const std::optional<BytesView> plain = TRY(plain_records_if_small(batch, header, limits, scratch));
+  if (!plain) [[unlikely]] return stream_records(batch, std::ref(visit), limits);
   std::int64_t largest = header.codec_bits() == 0 ? INT64_MAX : limits.largest_record.value;
   RecordView record;
-  WalkEnd end = walk_plain_records(header, plain, largest, record, visit);
+  WalkEnd end = walk_plain_records(header, *plain, largest, record, visit);
   if (!end.ok()) return structure_error(end);
   return {};
 }

@@ -7,6 +7,7 @@
 
 #include "record/codec_output.h"
 #include "record/codecs.h"
+#include "record/stream/stream_codecs.h"
 
 namespace cordwood::record {
 namespace {
@@ -24,7 +25,8 @@ bool starts_stream(BytesView bytes) {
   return bytes.size() >= kStreamHeaderSize && std::memcmp(bytes.data(), kStreamMagic.data(), kStreamMagic.size()) == 0;
 }
 
-Result<void> decompress_block(BytesView block, CodecOutput& output) {
+template <class Output>
+Result<void> decompress_block(BytesView block, Output& output) {
   std::size_t size = 0;
   if (!snappy::GetUncompressedLength(chars(block.data()), block.size(), &size))
     return Error{Errc::corrupt, "snappy: a block has no readable length"};
@@ -33,31 +35,66 @@ Result<void> decompress_block(BytesView block, CodecOutput& output) {
   constexpr std::size_t kLargestExpansion = 32;
   if (size > block.size() * kLargestExpansion)
     return Error{Errc::corrupt, "snappy: a block claims an impossible length"};
+  if (size > output.left()) return output.limit_error();
   MutableBytesView room = output.room(size);
-  if (room.size() < size) {
-    output.advance(room.size());
-    return output.limit_error();
-  }
+  if (room.size() < size) return output.limit_error();
   if (!snappy::RawUncompress(chars(block.data()), block.size(), reinterpret_cast<char*>(room.data())))
     return Error{Errc::corrupt, "snappy: a block does not decompress"};
   output.advance(size);
-  if (output.exceeded()) return output.limit_error();
   return {};
 }
 
-}  // namespace
+class SnappyReader {
+ public:
+  explicit SnappyReader(BytesView compressed) : is_raw_(!starts_stream(compressed)), input_(compressed) {
+    // Of the first header only the magic counts; of a repeated one the version too. Seen on Kafka 4.4.0, as is that fewer
+    // than four bytes where a block's size should be are the end.
+    if (!is_raw_) input_ = input_.subspan(kStreamHeaderSize);
+  }
 
-void compress_snappy(BytesView plain, ByteVector& out) {
+  // Returns true at the end of the data.
+  template <class Output>
+  Result<bool> step(Output& output) {
+    if (is_raw_) {
+      TRY(decompress_block(input_, output));
+      return true;
+    }
+    if (input_.size() < 4) return true;
+    if (starts_stream(input_)) {
+      if (auto version = load_be<std::int32_t>(input_, kStreamMagic.size()); version < kVersion)
+        return Error{Errc::corrupt, fmt::format("snappy: unsupported stream version {}", version)};
+      input_ = input_.subspan(kStreamHeaderSize);
+      return false;
+    }
+    auto size = load_be<std::int32_t>(input_, 0);
+    input_ = input_.subspan(4);
+    if (size < 0 || static_cast<std::size_t>(size) > input_.size())
+      return Error{Errc::corrupt,
+                   fmt::format("snappy: a block declares {} bytes, but only {} are left", size, input_.size())};
+    TRY(decompress_block(input_.first(static_cast<std::size_t>(size)), output));
+    input_ = input_.subspan(static_cast<std::size_t>(size));
+    return false;
+  }
+
+ private:
+  bool is_raw_;
+  BytesView input_;
+};
+
+void append_snappy_header(ByteVector& out) {
   BytesView magic = std::as_bytes(std::span(kStreamMagic));
   std::size_t at = out.size();
   out.resize(at + kStreamHeaderSize);
   std::copy(magic.begin(), magic.end(), out.begin() + static_cast<std::ptrdiff_t>(at));
   store_be<std::int32_t>(out, at + kStreamMagic.size(), kVersion);
   store_be<std::int32_t>(out, at + kStreamMagic.size() + 4, kVersion);
+}
+
+void append_snappy_blocks(BytesView plain, ByteVector& out) {
   while (!plain.empty()) {
     BytesView block = plain.first(std::min(plain.size(), kBlockSize));
     plain = plain.subspan(block.size());
-    at = out.size();
+    const std::size_t at = out.size();
     out.resize(at + 4 + snappy::MaxCompressedLength(block.size()));
     std::size_t size = 0;
     snappy::RawCompress(chars(block.data()), block.size(), reinterpret_cast<char*>(out.data() + at + 4), &size);
@@ -66,27 +103,30 @@ void compress_snappy(BytesView plain, ByteVector& out) {
   }
 }
 
+}  // namespace
+
+void compress_snappy(BytesView plain, ByteVector& out) {
+  append_snappy_header(out);
+  append_snappy_blocks(plain, out);
+}
+
+StreamEncoder make_snappy_encoder() {
+  static_assert(kEncoderBlockBytes % kBlockSize == 0);
+  return [](BytesView block, BlockPlace place, ByteVector& out) {
+    if (place.is_first) append_snappy_header(out);
+    append_snappy_blocks(block, out);
+    return Result<void>();
+  };
+}
+
 Result<void> codec_detail::read_snappy(BytesView compressed, CodecOutput& output) {
-  if (!starts_stream(compressed)) return decompress_block(compressed, output);
-  // Of the first header only the magic counts; of a repeated one the version too. Seen on Kafka 4.4.0, as is that fewer
-  // than four bytes where a block's size should be are the end.
-  compressed = compressed.subspan(kStreamHeaderSize);
-  while (compressed.size() >= 4) {
-    if (starts_stream(compressed)) {
-      if (auto version = load_be<std::int32_t>(compressed, kStreamMagic.size()); version < kVersion)
-        return Error{Errc::corrupt, fmt::format("snappy: unsupported stream version {}", version)};
-      compressed = compressed.subspan(kStreamHeaderSize);
-      continue;
-    }
-    auto size = load_be<std::int32_t>(compressed, 0);
-    compressed = compressed.subspan(4);
-    if (size < 0 || static_cast<std::size_t>(size) > compressed.size())
-      return Error{Errc::corrupt,
-                   fmt::format("snappy: a block declares {} bytes, but only {} are left", size, compressed.size())};
-    TRY(decompress_block(compressed.first(static_cast<std::size_t>(size)), output));
-    compressed = compressed.subspan(static_cast<std::size_t>(size));
-  }
+  SnappyReader reader(compressed);
+  for (bool has_ended = false; !has_ended;) has_ended = TRY(reader.step(output));
   return {};
+}
+
+StreamDecoder make_snappy_decoder(BytesView compressed) {
+  return [reader = SnappyReader(compressed)](StreamOutput& output) mutable { return reader.step(output); };
 }
 
 }  // namespace cordwood::record

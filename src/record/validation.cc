@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "record/builder.h"
 #include "record/codec_output.h"
 #include "record/codecs.h"
 #include "record/record_skim.h"
 #include "record/record_walk.h"
+#include "record/stream/batch_rebuild.h"
+#include "record/stream/record_stream.h"
 
 namespace cordwood::record {
 namespace {
@@ -170,47 +171,6 @@ CompressionSettings target_of(const ValidationRules& rules, Codec source) {
   return target;
 }
 
-// The same records with offsets 0..n-1 in a batch of the target codec.
-ValidatedBatch rebuild(const BatchHeader& header, BytesView plain, const CompressionSettings& target,
-                       const ValidationRules& rules) {
-  // Producer fields that the checks let pass and that Kafka's builder then refuses, as an internal error.
-  if (header.is_transactional() && header.producer_id == -1) return refuse(ProduceFault::unknown_server_error);
-  if (header.producer_id != -1 && (header.producer_epoch == -1 || header.base_sequence < 0))
-    return refuse(ProduceFault::unknown_server_error);
-  if (std::cmp_greater(plain.size(), rules.max_rebuilt_bytes.value)) return refuse(ProduceFault::message_too_large);
-  BatchOptions options;
-  options.partition_leader_epoch = header.partition_leader_epoch;
-  options.compression = target;
-  options.timestamp_type = rules.timestamp_type;
-  if (rules.timestamp_type == TimestampType::log_append_time) options.log_append_time = rules.now;
-  options.producer_id = header.producer_id;
-  options.producer_epoch = header.producer_epoch;
-  options.base_sequence = header.base_sequence;
-  options.transactional = header.is_transactional();
-  BatchBuilder builder(options);
-  std::vector<HeaderToWrite> headers;
-  RecordView record;
-  bool timestamps_fit = true;
-  WalkEnd end = walk_plain_records(header, plain, INT64_MAX, record, [&](const RecordView& each) {
-    // Kafka's builder refuses what its validation let pass: a timestamp below -1.
-    timestamps_fit = each.timestamp >= kNoTimestamp;
-    if (!timestamps_fit) return Walk::stop;
-    headers.clear();
-    for (const HeaderView& view : each.headers) headers.push_back({view.key, view.value});
-    builder.add(each.timestamp, each.key, each.value, headers);
-    return Walk::go_on;
-  });
-  CHECK(end.ok(), "a batch that was just checked: {}", to_string(end.fault));
-  if (!timestamps_fit) return refuse(ProduceFault::unknown_server_error);
-  ValidatedBatch accepted;
-  accepted.rebuilt = builder.build();
-  if (static_cast<std::int64_t>(accepted.rebuilt.size()) > rules.max_message_bytes.value)
-    return refuse(ProduceFault::message_too_large);
-  accepted.batch = accepted.rebuilt;
-  accepted.header = BatchView(accepted.batch).header();
-  return accepted;
-}
-
 TimestampMs stored_max_timestamp(TimestampMs max_record_timestamp, const ValidationRules& rules) {
   return rules.timestamp_type == TimestampType::log_append_time ? rules.now : max_record_timestamp;
 }
@@ -221,18 +181,10 @@ ValidatedBatch accept_in_place(MutableBytesView bytes, TimestampMs max_record_ti
   return {.message = std::nullopt, .batch = bytes, .header = BatchView(bytes).header()};
 }
 
-// Checks the records one by one. `inflated` is the result of the decompression that produced `plain`.
-[[gnu::noinline]] ValidatedBatch check_each_record(MutableBytesView bytes, Codec source, BytesView plain,
-                                                   const Result<void>& inflated, const ValidationRules& rules) {
-  const BatchHeader header = BatchView(bytes).header();
-  const std::int64_t largest_record = source == Codec::none ? INT64_MAX : rules.limits.largest_record.value;
-  const CompressionSettings target = target_of(rules, source);
-  RecordChecker checker(rules, header, target.codec == source);
-  WalkEnd end =
-      walk_shapes(plain, header.record_count, largest_record, [&](std::int32_t index, const RecordShape& shape) {
-        checker.check(index, shape);
-        return Walk::go_on;
-      });
+// Decides on a batch whose records `checker` has seen. `inflated` is the result of their decompression.
+ValidatedBatch decide(MutableBytesView bytes, Codec source, RecordChecker&& checker, const WalkEnd& end,
+                      const Result<void>& inflated, const validation_detail::CheckedRecords& records,
+                      const ValidationRules& rules) {
   if (!inflated) {
     // A malformed record in front of the damage is what Kafka meets first; running out of bytes is the damage itself.
     bool met_first = !end.ok() && end.fault != StructureFault::premature_end;
@@ -245,9 +197,58 @@ ValidatedBatch accept_in_place(MutableBytesView bytes, TimestampMs max_record_ti
     return refuse(ProduceFault::invalid_record, fmt::format("A record has more than {} headers", kMaxHeadersPerRecord));
   }
 
+  const CompressionSettings target = target_of(rules, source);
   if (target.codec != source || (source != Codec::none && !checker.offsets_in_order()))
-    return rebuild(header, plain, target, rules);
+    return validation_detail::rebuild_batch(records, target, rules);
   return accept_in_place(bytes, checker.max_timestamp(), rules);
+}
+
+validation_detail::CheckedRecords whole_records(BytesView batch, BytesView plain) {
+  return {BatchView(batch), ByteCount{std::ssize(plain)}, plain};
+}
+
+// Checks the records one by one. `inflated` is the result of the decompression that produced `plain`.
+[[gnu::noinline]] ValidatedBatch check_each_record(MutableBytesView bytes, Codec source, BytesView plain,
+                                                   const Result<void>& inflated, const ValidationRules& rules) {
+  const BatchHeader header = BatchView(bytes).header();
+  const std::int64_t largest_record = source == Codec::none ? INT64_MAX : rules.limits.largest_record.value;
+  RecordChecker checker(rules, header, target_of(rules, source).codec == source);
+  WalkEnd end =
+      walk_shapes(plain, header.record_count, largest_record, [&](std::int32_t index, const RecordShape& shape) {
+        checker.check(index, shape);
+        return Walk::go_on;
+      });
+  return decide(bytes, source, std::move(checker), end, inflated, whole_records(bytes, plain), rules);
+}
+
+// The same for a batch that is too large to be decompressed as a whole.
+[[gnu::noinline]] ValidatedBatch check_record_stream(MutableBytesView bytes, Codec source, const ValidationRules& rules) {
+  const BatchView batch(bytes);
+  RecordChecker checker(rules, batch.header(), target_of(rules, source).codec == source);
+  WalkEnd end;
+  Result<void> inflated;
+  ByteCount plain_bytes{0};
+  {
+    // A rebuild reserves its own memory, so this is released first.
+    WorkMemory memory(rules.limits);
+    RecordStream records(batch, rules.limits, memory);
+    end = records.walk([&](std::int32_t index, const RecordShape& shape) {
+      checker.check(index, shape);
+      return Walk::go_on;
+    });
+    inflated = records.input().drain();
+    plain_bytes = records.input().decompressed_bytes();
+    if (memory.shortage()) {
+      ValidatedBatch rejected = validation_detail::reject_for_memory(memory);
+      rejected.decompressed_bytes = plain_bytes;
+      return rejected;
+    }
+  }
+  ValidatedBatch validated =
+      decide(bytes, source, std::move(checker), end, inflated, {batch, plain_bytes, std::nullopt}, rules);
+  validated.decompressed_bytes = plain_bytes;
+  validated.exceeds_decompression_limit = !inflated && inflated.error().code == Errc::limit;
+  return validated;
 }
 
 ValidatedBatch validate_records(MutableBytesView bytes, const BatchHeader& header, Codec source, BytesView plain,
@@ -255,7 +256,7 @@ ValidatedBatch validate_records(MutableBytesView bytes, const BatchHeader& heade
   const std::optional<TimestampMs> max_timestamp = validation_detail::skim_records(header, plain, rules);
   if (!max_timestamp) return check_each_record(bytes, source, plain, {}, rules);
   if (rules.target_compression && rules.target_compression->codec != source)
-    return rebuild(header, plain, target_of(rules, source), rules);
+    return validation_detail::rebuild_batch(whole_records(bytes, plain), target_of(rules, source), rules);
   return accept_in_place(bytes, *max_timestamp, rules);
 }
 
@@ -264,15 +265,22 @@ ValidatedBatch validate_compressed(MutableBytesView bytes, const BatchHeader& he
   // A ScratchBuffer would be emptied, and filling it with zeros again takes longer than decompressing a small batch.
   thread_local ByteVector kept;
   ByteVector buffer = std::move(kept);
-  CodecOutput output(buffer, static_cast<std::size_t>(std::max<std::int64_t>(rules.limits.largest_batch.value, 0)),
+  const ByteCount max_bytes = std::min(rules.limits.largest_batch, rules.limits.max_whole_batch);
+  CodecOutput output(buffer, static_cast<std::size_t>(std::max<std::int64_t>(max_bytes.value, 0)),
                      CodecOutput::Overwrite{});
   const Result<void> inflated = codec_detail::read_compressed(source, BatchView(bytes).payload(), output);
+  const bool exceeds_limit = !inflated && inflated.error().code == Errc::limit;
+  const bool needs_stream = exceeds_limit && max_bytes < rules.limits.largest_batch;
   const BytesView plain = output.since(0);
-  ValidatedBatch validated = inflated ? validate_records(bytes, header, source, plain, rules)
-                                      : check_each_record(bytes, source, plain, inflated, rules);
-  validated.decompressed_bytes = {static_cast<std::int64_t>(plain.size())};
-  validated.exceeds_decompression_limit = !inflated && inflated.error().code == Errc::limit;
-  if (buffer.size() <= ScratchBuffer::kKeptBytes) kept = std::move(buffer);
+  ValidatedBatch validated = inflated       ? validate_records(bytes, header, source, plain, rules)
+                             : needs_stream ? check_record_stream(bytes, source, rules)
+                                            : check_each_record(bytes, source, plain, inflated, rules);
+  if (!needs_stream) {
+    validated.decompressed_bytes = {static_cast<std::int64_t>(plain.size())};
+    validated.exceeds_decompression_limit = exceeds_limit;
+  }
+  // The output may exceed its limit by one byte.
+  if (buffer.size() <= ScratchBuffer::kKeptBytes + 1) kept = std::move(buffer);
   return validated;
 }
 

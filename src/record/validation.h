@@ -25,6 +25,9 @@
 //
 // A batch that must be rebuilt gets UNKNOWN_SERVER_ERROR if Kafka's builder could not write it: it has a timestamp
 // below -1, is transactional without a producer id, or has a producer id with epoch -1.
+//
+// A batch that decompresses to more than `limits.max_whole_batch` is checked and rebuilt as a stream. If the memory for
+// that is short, the fault is memory_unavailable, or message_too_large if the pool could never provide it.
 #pragma once
 
 #include <cstdint>
@@ -69,6 +72,7 @@ enum class ProduceFault {
   invalid_timestamp,          // 32
   unsupported_compression,    // 76
   unknown_server_error,       // -1: bytes that do not decompress, codec ids 5-7 (seen on 4.4.0)
+  memory_unavailable,         // 7: the batch may be sent again
 };
 
 struct RecordFault {

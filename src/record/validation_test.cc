@@ -31,6 +31,8 @@ const char* name_of(ProduceFault fault) {
       return "unsupported_compression";
     case ProduceFault::unknown_server_error:
       return "unknown_server_error";
+    case ProduceFault::memory_unavailable:
+      return "memory_unavailable";
   }
   return "?";
 }

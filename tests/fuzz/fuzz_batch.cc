@@ -64,7 +64,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
   const bool claims_append_time =
       bytes.size() >= kHeaderSize && BatchView(bytes).header().timestamp_type() == TimestampType::log_append_time;
+  ByteVector streamed_bytes = bytes;
+  ValidationRules streaming = rules;
+  streaming.limits.max_whole_batch = {0};
+  const bool stream_accepts = validate_produce(streamed_bytes, streaming).fault == ProduceFault::none;
   ValidatedBatch validated = validate_produce(bytes, rules);
+  // The size of a rebuilt batch may differ between the two, and with it the verdict.
+  if (validated.fault == ProduceFault::none ? validated.rebuilt.empty() : validated.fault != ProduceFault::message_too_large)
+    CHECK(stream_accepts == (validated.fault == ProduceFault::none), "the stream has another verdict");
   CHECK((validated.fault == ProduceFault::none) == !validated.batch.empty(), "a verdict and a batch do not agree");
   if (validated.fault != ProduceFault::none) return 0;
   // What was accepted reads, has a CRC that fits, and the header and max timestamp that it claims.

@@ -75,6 +75,7 @@ const char* name_of(record::ProduceFault fault) {
     case record::ProduceFault::invalid_timestamp: return "INVALID_TIMESTAMP";
     case record::ProduceFault::unsupported_compression: return "UNSUPPORTED_COMPRESSION_TYPE";
     case record::ProduceFault::unknown_server_error: return "UNKNOWN_SERVER_ERROR";
+    case record::ProduceFault::memory_unavailable: return "REQUEST_TIMED_OUT";
   }
   return "?";
 }
