@@ -1,5 +1,7 @@
 #include "broker/configs/cleaner_options.h"
 
+#include <string>
+
 #include "broker/configs/broker_configs.h"
 
 namespace cordwood::broker::configs {
@@ -28,6 +30,8 @@ storage::CleanerOptions make_cleaner_options(const Config& config, const metadat
   if (auto value = effective_broker_value(config, image, kIoBufferSize)) options.io_buffer_size = {value->integer};
   if (auto value = effective_broker_value(config, image, kIoMaxBytes)) options.io_max_bytes_per_second = value->real;
   if (auto value = effective_broker_value(config, image, kBackoff)) options.backoff = {value->integer};
+  const std::string dedupe_key(kDedupeBufferSize);
+  options.is_dedupe_buffer_size_set = config.given.contains(dedupe_key) || dynamic_broker_value(config, image, dedupe_key);
   return options;
 }
 

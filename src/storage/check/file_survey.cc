@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "record/legacy.h"
-#include "record/record_walk.h"
+#include "record/stream/record_stream.h"
 #include "record/walk.h"
 #include "storage/segment/forward_reader.h"
 #include "storage/segment/readable_batches.h"
@@ -11,11 +11,12 @@
 namespace cordwood::storage {
 namespace {
 
-bool records_parse(BytesView bytes, const record::BatchHeader& header) {
-  record::ScratchBuffer scratch;
-  const Result<BytesView> plain = record::plain_records(record::BatchView(bytes), header, {}, scratch);
-  const auto go_on = [](std::int32_t, const record::RecordShape&) { return record::Walk::go_on; };
-  return plain && record::walk_shapes(*plain, header.record_count, INT64_MAX, go_on).ok();
+// Fails if the memory is short, which says nothing about the records.
+Result<bool> records_parse(BytesView bytes) {
+  const auto go_on = [](const record::RecordShape&) { return record::Walk::go_on; };
+  const Result<void> walked = record::for_each_shape(record::BatchView(bytes), {}, go_on);
+  if (!walked && walked.error().code == Errc::locked) return walked.error();
+  return walked.has_value();
 }
 
 class FileSurvey {
@@ -33,7 +34,7 @@ class FileSurvey {
       }
       const FilePosition after = position + ByteCount{std::ssize(*bytes)};
       if (const Result<record::EntryInfo> entry = record::check_entry(*bytes)) {
-        add(*entry, *bytes, position);
+        TRY(add(*entry, *bytes, position));
         position = after;
         continue;
       }
@@ -60,11 +61,11 @@ class FileSurvey {
     return reader_.bytes_at(position, static_cast<std::size_t>(prefix->total_size().value));
   }
 
-  void add(const record::EntryInfo& entry, BytesView bytes, FilePosition position) {
+  Result<void> add(const record::EntryInfo& entry, BytesView bytes, FilePosition position) {
     SurveyedBatch batch{.start = position, .end = position + entry.size, .stored_offset = entry.base_offset.value};
     if (entry.header) {
       const record::BatchHeader& header = *entry.header;
-      if (header.last_offset_delta < 0 || (depth_ == CheckDepth::records && !records_parse(bytes, header))) return;
+      if (header.last_offset_delta < 0 || (depth_ == CheckDepth::records && !TRY(records_parse(bytes)))) return {};
       batch.span = std::int64_t{header.last_offset_delta} + 1;
       batch.records = header.record_count;
       batch.crc = header.crc;
@@ -75,6 +76,7 @@ class FileSurvey {
       batch.is_movable = message->codec_bits() == 0;
     }
     batches_.push_back(batch);
+    return {};
   }
 
   // A search covers 2^31 offsets. In a segment whose offsets have overflowed it must start from the last batch.

@@ -7,7 +7,7 @@
 #include <span>
 #include <utility>
 
-#include "record/record_walk.h"
+#include "record/stream/record_stream.h"
 #include "record/walk.h"
 #include "storage/check/finished_directory.h"
 #include "storage/check/segment_gaps.h"
@@ -230,6 +230,10 @@ class PartitionChecker {
       why = fmt::format("a batch declares {} bytes, but only {} are present", told->total_size(), end - position);
       return std::optional<BatchInfo>();
     }
+    if (auto fault = TRY(find_fault_in_large_entry(reader, position, static_cast<std::size_t>(told->total_size().value)))) {
+      why = std::move(*fault);
+      return std::optional<BatchInfo>();
+    }
     const std::optional<BytesView> bytes = TRY(reader.bytes_at(position, static_cast<std::size_t>(told->total_size().value)));
     if (!bytes) {
       why = "the file became shorter";
@@ -279,7 +283,7 @@ class PartitionChecker {
       epochs_.push_back({{info.leader_epoch}, info.base_offset});
     }
     transactions_->see(*entry->header, *bytes);
-    if (context_.depth == CheckDepth::records) records(*bytes, *entry->header, base, position);
+    if (context_.depth == CheckDepth::records) TRY(records(*bytes, *entry->header, base, position));
     return std::optional<BatchInfo>(info);
   }
 
@@ -305,25 +309,19 @@ class PartitionChecker {
          .at_next_start = action_at_overflow(base)});
   }
 
-  void records(BytesView bytes, const record::BatchHeader& header, Offset base, FilePosition position) {
-    record::ScratchBuffer scratch;
-    const Result<BytesView> plain = record::plain_records(record::BatchView(bytes), header, {}, scratch);
-    std::string why;
-    if (!plain) {
-      why = plain.error().what;
-    } else {
-      const record::WalkEnd end = record::walk_shapes(*plain, header.record_count, INT64_MAX, [](std::int32_t, const record::RecordShape&) { return record::Walk::go_on; });
-      if (!end.ok()) why = record::structure_error(end).what;
-    }
-    if (why.empty()) return;
+  // Fails if the memory is short, which says nothing about the records.
+  Result<void> records(BytesView bytes, const record::BatchHeader& header, Offset base, FilePosition position) {
+    const Result<void> walked = record::for_each_shape(record::BatchView(bytes), {}, [](const record::RecordShape&) { return record::Walk::go_on; });
+    if (walked || walked.error().code == Errc::locked) return walked;
     add({.file = segment_file_name(base, kLogSuffix),
          .finding = RecoveryFinding::hole,
          .position = position,
          .bytes = ByteCount{static_cast<std::int64_t>(bytes.size())},
          .first_offset = header.base_offset,
          .end_offset = header.next_offset(),
-         .why = "the checksum is valid, but the records are malformed: " + why,
+         .why = "the checksum is valid, but the records are malformed: " + walked.error().what,
          .at_next_start = RecoveryAction::passed_over});
+    return {};
   }
 
   // Notes bad bytes from `position` on and answers where the next batch can be read, or the end.

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "base/resources/memory_pool.h"
 #include "record/walk.h"
+#include "storage/segment/batch_scan.h"
 
 namespace cordwood::storage {
 namespace {
@@ -37,7 +39,17 @@ Result<BytesView> BatchChunks::next() {
       position_ += ByteCount{static_cast<std::int64_t>(whole)};
       return read->first(whole);
     }
+    if (wanted > kMaxUncheckedEntryBytes) TRY(prepare_large_batch(wanted));
   }
+}
+
+Result<void> BatchChunks::prepare_large_batch(std::size_t size) {
+  if (const std::optional<std::string> fault = TRY(find_fault_in_large_entry(reader_, position_, size)))
+    return Error{Errc::corrupt, fmt::format("{}: {}", file_.path(), *fault)};
+  const ByteCount needed{static_cast<std::int64_t>(size) * copies_};
+  if (pool_ != nullptr && (!reservation_ || reservation_->bytes() < needed))
+    reservation_ = std::make_shared<MemoryReservation>(pool_->reserve_anyway(needed));
+  return {};
 }
 
 BytesView first_entry(BytesView chunk) {

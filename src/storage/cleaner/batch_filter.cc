@@ -7,7 +7,9 @@
 #include "record/builder.h"
 #include "record/compression.h"
 #include "record/legacy.h"
+#include "record/stream/record_copy.h"
 #include "record/walk.h"
+#include "storage/cleaner/large_batches.h"
 #include "storage/cleaner/record_fate.h"
 #include "storage/cleaner/record_rewriter.h"
 
@@ -47,10 +49,6 @@ BatchInfo info_of(const record::BatchHeader& header, ByteCount size) {
   return info;
 }
 
-Offset offset_of(const record::BatchHeader& header, const record::RecordShape& shape) {
-  return {record::add_wrapping(header.base_offset.value, shape.offset_delta)};
-}
-
 // None where the sum wraps: with the longest delete.retention.ms a tombstone stays for ever (seen on Kafka 4.4.0).
 std::optional<TimestampMs> new_delete_horizon(const FilterSettings& settings) {
   const TimestampMs horizon{record::add_wrapping(settings.now.value, settings.delete_retention_ms.value)};
@@ -68,6 +66,20 @@ bool is_tombstone(const record::RecordShape& shape) { return shape.value_size < 
 }
 
 ByteCount size_of(BytesView bytes) { return {static_cast<std::int64_t>(bytes.size())}; }
+
+// Writes the header of `batch`, whose records `rewriter` has seen.
+void finish_rewrite(const record::BatchHeader& header, const RecordRewriter& rewriter, std::optional<TimestampMs> horizon,
+                    MutableBytesView batch, FilteredBatch& result) {
+  record::BatchHeader written = header;
+  written.base_timestamp = rewriter.base_timestamp();
+  written.max_timestamp = rewriter.max_timestamp();
+  written.record_count = rewriter.count();
+  written.attributes = static_cast<std::int16_t>(header.attributes & 0x3f);
+  if (horizon) written.attributes |= 0x40;
+  record::write_header(batch, written);
+  result.fate = BatchFate::rewritten;
+  result.info = info_of(written, size_of(batch));
+}
 
 }  // namespace
 
@@ -157,15 +169,50 @@ void BatchFilter::rewrite(const record::BatchHeader& header, std::optional<Times
   out.resize(start + record::kHeaderSize);
   for (const record::RecordShape& shape : kept_) rewriter.append(shape, records);
   if (compressed) record::compress({*codec, {}}, plain_, out);
-  record::BatchHeader written = header;
-  written.base_timestamp = rewriter.base_timestamp();
-  written.max_timestamp = rewriter.max_timestamp();
-  written.record_count = rewriter.count();
-  written.attributes = static_cast<std::int16_t>(header.attributes & 0x3f);
-  if (horizon) written.attributes |= 0x40;
-  record::write_header(MutableBytesView(out).subspan(start), written);
-  result.fate = BatchFate::rewritten;
-  result.info = info_of(written, {static_cast<std::int64_t>(out.size() - start)});
+  finish_rewrite(header, rewriter, horizon, MutableBytesView(out).subspan(start), result);
+}
+
+Result<BatchFilter::StreamedChoice> BatchFilter::choose_from_stream(const record::BatchView& batch,
+                                                                    FilteredBatch& result) const {
+  const record::BatchHeader header = batch.header();
+  const bool tombstones_expired = horizon_has_passed(delete_horizon_of(header), settings.now);
+  StreamedChoice choice;
+  const auto look_at = [&](const record::RecordShape& shape, const std::optional<KeyHash>& key) {
+    const Offset offset = offset_of(header, shape);
+    const std::optional<Offset> last = key ? map_.find(*key) : std::nullopt;
+    const RecordFacts facts{.has_key = key.has_value(),
+                            .is_superseded = last && offset < *last,
+                            .is_tombstone = is_tombstone(shape),
+                            .tombstones_expired = tombstones_expired};
+    const bool stays = header.is_control() || offset > map_.latest() || survives_cleaning(facts, result);
+    choice.is_kept.push_back(stays);
+    if (!stays) return;
+    ++result.records_kept;
+    choice.keeps_tombstone = choice.keeps_tombstone || facts.is_tombstone;
+  };
+  choice.plain_bytes = TRY(stream_hashed_keys(batch, settings.limits, map_.hasher(), look_at));
+  return choice;
+}
+
+Result<void> BatchFilter::rewrite_stream(const record::BatchView& batch, const StreamedChoice& choice,
+                                         std::optional<TimestampMs> horizon, ByteVector& out,
+                                         FilteredBatch& result) const {
+  const record::BatchHeader header = batch.header();
+  RecordRewriter rewriter(header, horizon);
+  const auto choose_record = [&](std::int32_t index, const record::RecordShape& shape) -> std::optional<record::RecordDeltas> {
+    if (!choice.is_kept[static_cast<std::size_t>(index)]) return std::nullopt;
+    return record::RecordDeltas{rewriter.count_record(shape), shape.offset_delta};
+  };
+  const record::CopyTarget target{.compression = {static_cast<record::Codec>(header.codec_bits()), std::nullopt},
+                                  .expected_plain_bytes = static_cast<std::size_t>(choice.plain_bytes.value),
+                                  .max_bytes = INT32_MAX - record::kHeaderSize};
+  const std::size_t start = out.size();
+  out.resize(start + record::kHeaderSize);
+  record::WorkMemory memory(settings.limits);
+  if (!TRY(record::copy_records(batch, settings.limits, target, choose_record, memory, out)))
+    return Error{Errc::limit, fmt::format("the batch at offset {} would grow beyond 2 GiB", header.base_offset)};
+  finish_rewrite(header, rewriter, horizon, MutableBytesView(out).subspan(start), result);
+  return {};
 }
 
 Result<FilteredBatch> BatchFilter::filter(BytesView entry, ByteVector& out) {
@@ -211,17 +258,27 @@ Result<FilteredBatch> BatchFilter::filter(BytesView entry, ByteVector& out) {
 
   kept_.clear();
   record::ScratchBuffer scratch;
+  std::optional<StreamedChoice> streamed;
   if (!discard) {
-    const BytesView plain = TRY(record::plain_records(batch, header, settings.limits, scratch));
-    TRY(choose(header, plain, result));
+    if (const std::optional<BytesView> plain = TRY(records_in_one_piece(batch, header, settings.limits, scratch))) {
+      TRY(choose(header, *plain, result));
+      result.records_kept = std::ssize(kept_);
+    } else {
+      streamed = TRY(choose_from_stream(batch, result));
+    }
   }
-  result.records_kept = std::ssize(kept_);
 
-  if (!kept_.empty()) {
+  if (result.records_kept > 0) {
     const bool new_horizon =
-        !header.has_delete_horizon() && (empty_transaction || std::ranges::any_of(kept_, is_tombstone));
+        !header.has_delete_horizon() &&
+        (empty_transaction || (streamed ? streamed->keeps_tombstone : std::ranges::any_of(kept_, is_tombstone)));
     if (result.records_kept == result.records_read && !new_horizon) return copy();
-    rewrite(header, new_horizon ? new_delete_horizon(settings) : delete_horizon_of(header), out, result);
+    const std::optional<TimestampMs> horizon = new_horizon ? new_delete_horizon(settings) : delete_horizon_of(header);
+    if (streamed) {
+      TRY(rewrite_stream(batch, *streamed, horizon, out, result));
+    } else {
+      rewrite(header, horizon, out, result);
+    }
   } else if (must_stay(header)) {
     const ByteVector empty = record::make_empty_batch(header);
     out.insert(out.end(), empty.begin(), empty.end());

@@ -71,13 +71,21 @@ class BatchFilter {
 
   // Appends to `out` what stays of `entry`, a whole entry of any magic whose checksum is checked here: bytes that are
   // damaged are never given a good checksum. Only a batch that the map knows to be superseded as a whole goes unseen: its
-  // checksum was right when its keys were put. Errors: corrupt; unsupported for a codec; limit for a bomb.
+  // checksum was right when its keys were put. Errors: corrupt; unsupported for a codec; limit for a bomb; locked if
+  // the memory is short.
   Result<FilteredBatch> filter(BytesView entry, ByteVector& out);
   // Whether filter() would leave nothing of the batches in [from, end), which have so many records, are of magic 2 and of no
   // transaction.
   bool removes_all(Offset from, Offset end, std::int64_t records) const;
 
  private:
+  // What stays of a batch that is read as a stream.
+  struct StreamedChoice {
+    std::vector<bool> is_kept;  // by index
+    bool keeps_tombstone = false;
+    ByteCount plain_bytes;
+  };
+
   bool must_stay(const record::BatchHeader& header) const;
   bool is_superseded(const record::BatchHeader& header) const;
   Result<FilteredBatch> filter_legacy(BytesView entry, ByteVector& out);
@@ -87,6 +95,9 @@ class BatchFilter {
   // Decides on the records in keys_, whose keys must be looked up.
   void choose_by_key(const record::BatchHeader& header, FilteredBatch& result);
   void rewrite(const record::BatchHeader& header, std::optional<TimestampMs> horizon, ByteVector& out, FilteredBatch& result);
+  Result<StreamedChoice> choose_from_stream(const record::BatchView& batch, FilteredBatch& result) const;
+  Result<void> rewrite_stream(const record::BatchView& batch, const StreamedChoice& choice,
+                              std::optional<TimestampMs> horizon, ByteVector& out, FilteredBatch& result) const;
 
   const OffsetMap& map_;
   TransactionTracker& transactions_;

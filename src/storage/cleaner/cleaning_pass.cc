@@ -30,7 +30,7 @@ class CleaningPass {
         started_(environment.clock->now()),
         view_(log.view_for_cleaning()),
         window_(std::min(settings.read_buffer, ForwardReader::kWindow)),
-        write_block_(std::max(settings.read_buffer, ByteCount{1})) {}
+        write_block_(std::clamp(settings.read_buffer, ByteCount{1}, ByteCount{1 * MiB})) {}
 
   Result<PassResult> run() {
     PassResult result;
@@ -85,6 +85,8 @@ class CleaningPass {
   record::DecompressionLimits limits() const {
     record::DecompressionLimits limits;
     limits.largest_record = config_.max_decompressed_message_bytes;
+    limits.memory = log_.large_work();
+    limits.when_memory_is_short = settings_.when_memory_is_short;
     return limits;
   }
 
@@ -167,6 +169,7 @@ class CleaningPass {
     }
     const std::shared_ptr<io::File> file = TRY(source.file());
     BatchChunks chunks(*file, FilePosition{0}, FilePosition{source.size().value}, window_);
+    chunks.reserve_from(log_.large_work(), 2);  // as read, and in the output
     while (true) {
       BytesView rest = TRY(chunks.next());
       if (rest.empty()) return {};

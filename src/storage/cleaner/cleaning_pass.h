@@ -12,6 +12,7 @@
 
 #include "base/result.h"
 #include "base/types.h"
+#include "record/record.h"
 #include "storage/cleaner/cleanable.h"
 #include "storage/cleaner/offset_map.h"
 #include "storage/log/partition_log.h"
@@ -23,6 +24,8 @@ struct PassSettings {
   // Called between pieces of work with the bytes that were read or written since: where the pass waits for its turn, and
   // where it is stopped: an error ends it and is handed on.
   std::function<Result<void>(ByteCount)> between;
+  // With `fail`, the pass ends with Errc::locked if a large batch needs memory that the budget does not have now.
+  record::WhenMemoryIsShort when_memory_is_short = record::WhenMemoryIsShort::exceed_budget;
 };
 
 struct PassStatistics {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <utility>
 
 namespace cordwood::storage {
 namespace {
@@ -139,6 +140,28 @@ KeyHash KeyHasher::operator()(BytesView key) const {
   SipState<std::uint64_t> state(k0_, k1_);
   for (std::size_t at = 0; at + 8 <= key.size(); at += 8) state.take(little_endian_word(key.data() + at));
   state.take(closing_word(key));
+  KeyHash hash;
+  state.finish(hash.low, hash.high);
+  return hash;
+}
+
+KeyHash KeyHasher::hash_pieces(const std::function<BytesView()>& next_piece) const {
+  SipState<std::uint64_t> state(k0_, k1_);
+  std::uint64_t size = 0;
+  std::uint64_t unfinished_word = 0;
+  for (BytesView piece = next_piece(); !piece.empty(); piece = next_piece()) {
+    for (std::size_t at = 0; at < piece.size();) {
+      if (size % 8 == 0 && piece.size() - at >= 8) {
+        state.take(little_endian_word(piece.data() + at));
+        at += 8;
+        size += 8;
+        continue;
+      }
+      unfinished_word |= static_cast<std::uint64_t>(piece[at++]) << (8 * (size++ % 8));
+      if (size % 8 == 0) state.take(std::exchange(unfinished_word, 0));
+    }
+  }
+  state.take(unfinished_word | (size << 56));
   KeyHash hash;
   state.finish(hash.low, hash.high);
   return hash;

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <vector>
 
@@ -28,6 +29,8 @@ class KeyHasher {
   explicit KeyHasher(Random& random) : k0_(random.next()), k1_(random.next()) {}
 
   KeyHash operator()(BytesView key) const;
+  // The same for a key that arrives in pieces of any size. An empty piece ends it.
+  KeyHash hash_pieces(const std::function<BytesView()>& next_piece) const;
   // `hashes` becomes the hash of each key, in order. Faster than one by one where the processor has vectors.
   void hash_all(std::span<const BytesView> keys, std::vector<KeyHash>& hashes) const;
 

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/resources/memory_budget.h"
+
 namespace cordwood::storage {
 namespace {
 
@@ -14,6 +16,9 @@ constexpr DurationMs kLongestRetry{3'600'000};
 
 // A requested compaction occupies its caller's thread, and a shutdown waits for that.
 constexpr std::chrono::seconds kMaxWaitForClaim{10};
+
+// A run gives way to requests that use the memory for large batches, but only this often in a row.
+constexpr std::int32_t kMaxPostponedRuns = 4;
 
 DurationMs retry_delay(std::int32_t faults_in_a_row) {
   DurationMs delay = kFirstRetry;
@@ -48,9 +53,44 @@ LogCleaner::LogCleaner(LogEnvironment environment, std::vector<io::Path> directo
       owner_(std::move(owner)),
       checkpoints_(*environment.fs, *environment.logger, std::move(directories)),
       throttle_(*environment.clock, options.io_max_bytes_per_second),
-      options_(options) {}
+      options_(options) {
+  report_lowered_buffer(options);
+}
 
 LogCleaner::~LogCleaner() { stop(); }
+
+// --- memory ---
+
+// The size of one thread's offset map.
+ByteCount LogCleaner::map_memory(const CleanerOptions& options) const {
+  ByteCount all = options.dedupe_buffer_size;
+  if (env_.memory) all = std::min(all, OffsetMap::memory_within(env_.memory->compaction()));
+  return share(all, options.threads);
+}
+
+void LogCleaner::report_lowered_buffer(const CleanerOptions& options) const {
+  if (!env_.memory || !options.enable || !options.is_dedupe_buffer_size_set) return;
+  const ByteCount allowed = OffsetMap::memory_within(env_.memory->compaction());
+  if (options.dedupe_buffer_size <= allowed) return;
+  env_.logger->warn(
+      "log.cleaner.dedupe.buffer.size is {}, but the memory budget of {} MiB allows only {} bytes, so compaction may take "
+      "more passes. Raise cordwood.max.memory.bytes to use the whole buffer",
+      options.dedupe_buffer_size, env_.memory->total().value / MiB, allowed);
+}
+
+bool LogCleaner::may_postpone(const TopicPartition& partition) const {
+  MutexLock lock(mu_);
+  const auto status = statuses_.find(partition);
+  return status == statuses_.end() || status->second.postponed_runs < kMaxPostponedRuns;
+}
+
+void LogCleaner::note_postponed(const TopicPartition& partition, const Error& why) {
+  env_.logger->info("{}: postponing compaction: {}", partition.to_string(), why.message());
+  MutexLock lock(mu_);
+  CleanerStatus& status = statuses_[partition];
+  status.partition = partition;
+  ++status.postponed_runs;
+}
 
 // --- threads ---
 
@@ -69,8 +109,7 @@ void LogCleaner::start_workers() {
   stopping_.store(false);
   if (!options.enable) return;
   for (int i = 0; i < options.threads; ++i) {
-    auto worker = std::make_shared<Worker>(share(options.dedupe_buffer_size, options.threads), options.load_factor,
-                                           *env_.random);
+    auto worker = std::make_shared<Worker>(map_memory(options), options.load_factor, *env_.random);
     worker->executor = factory_(i);
     workers_.push_back(worker);
     worker->executor->post([this, worker] { run_worker(worker); });
@@ -118,6 +157,7 @@ void LogCleaner::reconfigure(const CleanerOptions& options) {
     if (options_ == options) return;
     options_ = options;
   }
+  report_lowered_buffer(options);
   throttle_.set_rate(options.io_max_bytes_per_second);
   if (!factory_) return;
   stop_workers();
@@ -132,7 +172,7 @@ bool LogCleaner::clean_once() {
     MutexLock lock(mu_);
     options = options_;
   }
-  OffsetMap map(share(options.dedupe_buffer_size, options.threads), options.load_factor, *env_.random);
+  OffsetMap map(map_memory(options), options.load_factor, *env_.random);
   return round(map);
 }
 
@@ -162,8 +202,11 @@ Result<std::optional<CleanerStatus::Run>> LogCleaner::clean_now(const TopicParti
     release(partition);
     return std::optional<CleanerStatus::Run>();
   }
-  OffsetMap map(share(options.dedupe_buffer_size, options.threads), options.load_factor, *env_.random);
-  const bool cleaned = clean(candidate, claimed, map);
+  // The cleaner's own threads have the share for compaction.
+  MemoryReservation reservation;
+  if (env_.memory) reservation = env_.memory->large_work()->reserve_anyway(map_memory(options));
+  OffsetMap map(map_memory(options), options.load_factor, *env_.random);
+  const bool cleaned = clean(candidate, claimed, map, record::WhenMemoryIsShort::exceed_budget);
   const std::optional<CleanerStatus> now = status(partition);
   if (cleaned && now && now->last_run) return now->last_run;
   if (now && now->last_error) return *now->last_error;
@@ -196,7 +239,9 @@ bool LogCleaner::round(OffsetMap& map) {
       release(managed.log->partition());
       continue;
     }
-    cleaned = clean({managed, *verdict}, claimed, map);
+    cleaned = clean({managed, *verdict}, claimed, map,
+                    may_postpone(managed.log->partition()) ? record::WhenMemoryIsShort::fail
+                                                           : record::WhenMemoryIsShort::exceed_budget);
     break;
   }
   if (!stopping_.load()) delete_from_compacted();
@@ -304,7 +349,8 @@ void LogCleaner::release(const TopicPartition& partition) {
   changed_.notify_all();
 }
 
-bool LogCleaner::clean(const Candidate& candidate, const std::shared_ptr<Claim>& claim, OffsetMap& map) {
+bool LogCleaner::clean(const Candidate& candidate, const std::shared_ptr<Claim>& claim, OffsetMap& map,
+                       record::WhenMemoryIsShort when_memory_is_short) {
   PartitionLog& log = *candidate.managed.log;
   CleanerStatus::Run run;
   run.started = env_.clock->now();
@@ -314,6 +360,7 @@ bool LogCleaner::clean(const Candidate& candidate, const std::shared_ptr<Claim>&
     MutexLock lock(mu_);
     settings.read_buffer = ByteCount{std::max<std::int64_t>(share(options_.io_buffer_size, options_.threads).value / 2, 1)};
   }
+  settings.when_memory_is_short = when_memory_is_short;
   settings.between = [&](ByteCount bytes) { return between(*claim, bytes); };
   Result<PassResult> result = clean_log(log, env_, candidate.verdict, map, settings);
   const bool was_aborted = claim->aborted.load() || stopping_.load();
@@ -322,6 +369,8 @@ bool LogCleaner::clean(const Candidate& candidate, const std::shared_ptr<Claim>&
     run.to = result->end;
     run.statistics = result->statistics;
     finish_run(candidate, run);
+  } else if (result.error().code == Errc::locked && when_memory_is_short == record::WhenMemoryIsShort::fail) {
+    note_postponed(log.partition(), result.error());
   } else {
     finish_fault(candidate, result.error(), was_aborted);
   }
@@ -370,6 +419,7 @@ void LogCleaner::finish_run(const Candidate& candidate, const CleanerStatus::Run
   status.saved_bytes += saved;
   status.last_error.reset();
   status.faults_in_a_row = 0;
+  status.postponed_runs = 0;
   status.retry_at = kNoTimestamp;
 }
 

@@ -34,6 +34,7 @@ struct CleanerOptions {
   ByteCount io_buffer_size{512 * KiB};         // log.cleaner.io.buffer.size, of all threads together
   double io_max_bytes_per_second = DBL_MAX;    // log.cleaner.io.max.bytes.per.second
   DurationMs backoff{15'000};                  // log.cleaner.backoff.ms
+  bool is_dedupe_buffer_size_set = false;      // by the user; the log then reports if the memory budget lowers it
   bool operator==(const CleanerOptions&) const = default;
 };
 
@@ -56,6 +57,7 @@ struct CleanerStatus {
   std::optional<Error> last_error;         // of the last run, if that failed
   std::int32_t faults_in_a_row = 0;
   TimestampMs retry_at = kNoTimestamp;     // when it failed: not before
+  std::int32_t postponed_runs = 0;         // in a row, for lack of memory
 };
 const char* to_string(CleanerStatus::State state);
 
@@ -134,7 +136,12 @@ class LogCleaner {
   std::shared_ptr<Claim> claim(const TopicPartition& partition);
   std::shared_ptr<Claim> claim_when_idle(const TopicPartition& partition);
   void release(const TopicPartition& partition);
-  bool clean(const Candidate& candidate, const std::shared_ptr<Claim>& claim, OffsetMap& map);
+  bool clean(const Candidate& candidate, const std::shared_ptr<Claim>& claim, OffsetMap& map,
+             record::WhenMemoryIsShort when_memory_is_short);
+  ByteCount map_memory(const CleanerOptions& options) const;
+  void report_lowered_buffer(const CleanerOptions& options) const;
+  bool may_postpone(const TopicPartition& partition) const;
+  void note_postponed(const TopicPartition& partition, const Error& why);
   Result<void> between(const Claim& claim, ByteCount bytes);
   void wait(DurationNs how_long, const Claim& claim);
   void finish_run(const Candidate& candidate, const CleanerStatus::Run& run);

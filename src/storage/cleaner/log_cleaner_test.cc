@@ -3,6 +3,7 @@
 #include <chrono>
 #include <future>
 
+#include "base/resources/memory_budget.h"
 #include "io/faulty_file_system.h"
 #include "storage/cleaner/cleaner_testing.h"
 #include "storage/manager/log_manager.h"
@@ -20,14 +21,20 @@ struct Cleaning {
   World world;
   std::unique_ptr<LogManager> manager;
   LogConfig config = compacted().config;
+  std::shared_ptr<MemoryBudget> memory;
 
-  explicit Cleaning(const CleanerOptions& cleaner = {}) { start(cleaner); }
+  explicit Cleaning(const CleanerOptions& cleaner = {}, std::shared_ptr<MemoryBudget> budget = nullptr)
+      : memory(std::move(budget)) {
+    start(cleaner);
+  }
   void start(const CleanerOptions& cleaner = {}) {
     LogManagerOptions options;
     options.log_dirs = {"/d1"};
     options.recovery_threads_per_dir = 1;
     options.cleaner = cleaner;
-    manager = LogManager::open(world.environment(), options).value();
+    LogEnvironment environment = world.environment();
+    environment.memory = memory;
+    manager = LogManager::open(environment, options).value();
     LogManager::LoadCallbacks callbacks;
     callbacks.config_of = [this](const std::string&) { return config; };
     manager->load(callbacks).value();
@@ -69,6 +76,37 @@ TEST(LogCleaner, CleansTheDirtiestFirstAndWritesItsCheckpoint) {
   EXPECT_GT(status.saved_bytes, ByteCount{0});
   EXPECT_EQ(status.state, CleanerStatus::State::idle);
   EXPECT_TRUE(c.world.logger.contains("a-0: compacted offsets 0 to"));
+}
+
+TEST(LogCleaner, TheMemoryBudgetLimitsTheOffsetMap) {
+  for (const bool is_set : {false, true}) {
+    Cleaning c({.is_dedupe_buffer_size_set = is_set}, std::make_shared<MemoryBudget>(ByteCount{32 * MiB}, "a test"));
+    c.log(kA);
+    ASSERT_TRUE(c.cleaner().clean_once());
+    const ByteCount table{c.cleaner().status(kA)->last_run->statistics.key_limit * OffsetMap::kSlotSize};
+    EXPECT_LT(table, c.memory->compaction());
+    EXPECT_GT(table + table, c.memory->compaction());
+    EXPECT_EQ(c.world.logger.contains("log.cleaner.dedupe.buffer.size is 134217728"), is_set);
+  }
+}
+
+TEST(LogCleaner, PostponesALargeBatchWhileTheMemoryIsInUseButNotForever) {
+  Cleaning c({}, std::make_shared<MemoryBudget>(ByteCount{32 * MiB}, "a test"));
+  c.config.segment_bytes = {64 * KiB};
+  const auto log = c.log(kA, 1);
+  const std::string value(3 * MiB, 'v');
+  ByteVector batch = make_keyed({{{"a", value}, {"a", value}}, {.compression = {record::Codec::zstd, {}}}});
+  batch[record::kHeaderSize + 5] = std::byte{13 << 3};  // a window of 8 MiB
+  record::update_crc(batch);
+  ASSERT_EQ(log->append_as_leader(batch, {0}, AppendOrigin::client).fault, AppendFault::none);
+  c.dirty(*log, 2);
+
+  const MemoryReservation others = c.memory->large_work()->reserve_anyway(c.memory->large_work()->capacity());
+  int rounds = 0;
+  for (; rounds < 10 && !c.cleaner().clean_once(); ++rounds) EXPECT_FALSE(c.cleaner().status(kA)->last_error);
+  EXPECT_EQ(rounds, 4);
+  EXPECT_TRUE(c.world.logger.contains("a-0: postponing compaction"));
+  EXPECT_TRUE(records_of(*log).front() == (ReadBack{1, "a", value}));
 }
 
 TEST(LogCleaner, LogsWithoutCompactAreNotItsBusiness) {

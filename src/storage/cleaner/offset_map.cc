@@ -31,6 +31,10 @@ OffsetMap::OffsetMap(ByteCount memory, double load_factor, Random& random)
   start(0);
 }
 
+ByteCount OffsetMap::memory_within(ByteCount total) {
+  return {total.value / (kLastOffsetsShare + 1) * kLastOffsetsShare};
+}
+
 void OffsetMap::start(std::int64_t at_most, std::optional<Offset> first) {
   const std::int64_t keys = std::clamp<std::int64_t>(at_most, 0, limit_);
   const std::int64_t wanted = std::max(keys * kSlotsPerKey, kSmallestTable);

@@ -27,6 +27,9 @@ class OffsetMap {
   // `memory` bounds the table, `load_factor` how much of it may be filled. The secret of the hash is drawn from `random`.
   OffsetMap(ByteCount memory, double load_factor, Random& random);
 
+  // The `memory` with which a map takes at most `total` bytes, including what it needs besides its table.
+  static ByteCount memory_within(ByteCount total);
+
   // Empty again, for a pass that puts at most `at_most` different keys. With `first`: they are those of the `at_most` offsets
   // from there on, and standing() can tell once all are in.
   void start(std::int64_t at_most, std::optional<Offset> first = {});
@@ -34,6 +37,7 @@ class OffsetMap {
   void complete();
   void release_memory();
 
+  const KeyHasher& hasher() const { return hasher_; }
   KeyHash hash(BytesView key) const { return hasher_(key); }
   void hash_all(std::span<const BytesView> keys, std::vector<KeyHash>& hashes) const { hasher_.hash_all(keys, hashes); }
   // Fetches the slot into the cache: for many keys in a row, before put() or find() of each.

@@ -7,6 +7,7 @@
 #include "record/legacy.h"
 #include "record/walk.h"
 #include "storage/cleaner/batch_chunks.h"
+#include "storage/cleaner/large_batches.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -50,6 +51,7 @@ Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_segment(const Segment& seg
   is_plain_ = from == FilePosition{0};
   const std::int64_t records_before = records_read_;
   BatchChunks chunks(*file, from, end, window_);
+  chunks.reserve_from(limits.memory, 1);
   while (true) {
     BytesView rest = TRY(chunks.next());
     if (rest.empty()) break;
@@ -102,23 +104,41 @@ OffsetMapBuilder::Goes OffsetMapBuilder::put(const KeyHash& key, Offset offset) 
   return Goes::on;
 }
 
+[[gnu::always_inline]] inline std::optional<Offset> OffsetMapBuilder::note_record(const record::BatchHeader& header,
+                                                                                  const record::RecordShape& shape) {
+  // Kafka takes any deltas in a batch that is not compressed.
+  if (shape.offset_delta < 0 || shape.offset_delta > header.last_offset_delta) map_.distrust_offsets();
+  const Offset offset = record::offset_of(header, shape);
+  if (!shape.has_key() || offset < range_.first_dirty) return std::nullopt;
+  if (shape.value_size < 0) map_.note_tombstone(offset);
+  return offset;
+}
+
+Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_large_batch(const record::BatchView& batch,
+                                                                  const record::BatchHeader& header) {
+  Goes goes = Goes::on;
+  const auto take = [&](const record::RecordShape& shape, const std::optional<KeyHash>& key) {
+    if (const std::optional<Offset> offset = note_record(header, shape)) goes = put(*key, *offset);
+  };
+  TRY(stream_hashed_keys(batch, limits, map_.hasher(), take));
+  records_read_ += header.record_count;
+  return goes;
+}
+
 Result<OffsetMapBuilder::Goes> OffsetMapBuilder::take_batch(const record::BatchView& batch,
                                                             const record::BatchHeader& header) {
   record::ScratchBuffer scratch;
-  const BytesView plain = TRY(record::plain_records(batch, header, limits, scratch));
+  const std::optional<BytesView> plain = TRY(records_in_one_piece(batch, header, limits, scratch));
+  if (!plain) return take_large_batch(batch, header);
   const std::int64_t largest = header.codec_bits() == 0 ? INT64_MAX : limits.largest_record.value;
   keys_.clear();
   offsets_.clear();
   const record::WalkEnd end = record::walk_shapes(
-      plain, header.record_count, largest, [&](std::int32_t, const record::RecordShape& shape) {
-        const Offset offset{record::add_wrapping(header.base_offset.value, shape.offset_delta)};
-        if (shape.has_key() && offset >= range_.first_dirty) {
+      *plain, header.record_count, largest, [&](std::int32_t, const record::RecordShape& shape) {
+        if (const std::optional<Offset> offset = note_record(header, shape)) {
           keys_.emplace_back() = shape.key_bytes();
-          offsets_.push_back(offset);
-          if (shape.value_size < 0) map_.note_tombstone(offset);
+          offsets_.push_back(*offset);
         }
-        // Kafka takes any deltas in a batch that is not compressed.
-        if (shape.offset_delta < 0 || shape.offset_delta > header.last_offset_delta) map_.distrust_offsets();
         return record::Walk::go_on;
       });
   if (!end.ok()) return record::structure_error(end);

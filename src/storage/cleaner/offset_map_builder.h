@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/bytes.h"
@@ -53,6 +54,9 @@ class OffsetMapBuilder {
   Result<Goes> take_segment(const Segment& segment, Offset next_base);
   Result<Goes> take_entry(BytesView entry, Offset next_base);
   Result<Goes> take_batch(const record::BatchView& batch, const record::BatchHeader& header);
+  Result<Goes> take_large_batch(const record::BatchView& batch, const record::BatchHeader& header);
+  // Returns the offset under which the record's key must be put, if any.
+  std::optional<Offset> note_record(const record::BatchHeader& header, const record::RecordShape& shape);
   Result<Goes> take_legacy(BytesView entry);
   Goes put(const KeyHash& key, Offset offset);
 

@@ -22,6 +22,8 @@ class RecordRewriter {
 
   // Appends the record; its views point into the original batch or its inflated records.
   void append(const record::RecordShape& shape, ByteVector& out);
+  // For a record that the caller writes itself. Returns its new timestamp delta.
+  std::int64_t count_record(const record::RecordShape& shape);
 
   std::int32_t count() const { return count_; }
   TimestampMs base_timestamp() const { return base_timestamp_; }

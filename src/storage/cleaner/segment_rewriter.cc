@@ -67,6 +67,7 @@ Result<ByteCount> SegmentRewriter::write_blocks(ByteCount block) {
 // Nobody reads the segment yet, so its indexes may be ahead of its bytes.
 Result<ByteCount> SegmentRewriter::write_first(std::size_t count) {
   constexpr std::int64_t kWritebackEvery = 4 * MiB;
+  constexpr std::size_t kMaxKeptOutput = 4 * MiB;
   const ByteCount size{static_cast<std::int64_t>(count)};
   Segment& current = *segments_.back();
   if (size > ByteCount{0}) {
@@ -78,6 +79,8 @@ Result<ByteCount> SegmentRewriter::write_first(std::size_t count) {
   for (const AbortedEntry& entry : aborted_) TRY(current.append_aborted(entry));
   bytes_written_ += size;
   output_.erase(output_.begin(), output_.begin() + size.value);
+  // The room for one large batch must not stay for the rest of the group.
+  if (output_.capacity() > kMaxKeptOutput) output_.shrink_to_fit();
   batches_.clear();
   aborted_.clear();
   return size;

@@ -19,6 +19,8 @@ Result<BytesView> read_checked_batch(ForwardReader& reader, FilePosition positio
   const std::optional<BytesView> prefix_bytes = TRY(reader.bytes_at(position, record::kMagicPrefix));
   if (!prefix_bytes) return incomplete();
   const ByteCount size = TRY(record::read_prefix(*prefix_bytes)).total_size();
+  if (const auto fault = TRY(find_fault_in_large_entry(reader, position, static_cast<std::size_t>(size.value))))
+    return Error{Errc::corrupt, *fault};
   const std::optional<BytesView> bytes = TRY(reader.bytes_at(position, static_cast<std::size_t>(size.value)));
   if (!bytes) return incomplete();
   TRY(record::check_entry(*bytes));

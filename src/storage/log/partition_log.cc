@@ -88,6 +88,10 @@ Result<void> PartitionLog::set_topic_id(Uuid id) {
   return {};
 }
 
+MemoryPool* PartitionLog::large_work() const {
+  return impl_->context.large_work();
+}
+
 LogConfig PartitionLog::config() const {
   return impl_->context.config();
 }

@@ -35,6 +35,7 @@
 
 namespace cordwood {
 class MemoryBudget;
+class MemoryPool;
 }
 
 namespace cordwood::storage {
@@ -287,7 +288,8 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   Result<std::optional<FoundRecord>> find_by_timestamp(TimestampMs target, LookupTrace* trace = nullptr) const;
   // The record with the largest timestamp (the first one of equals, as Kafka finds it).
   Result<std::optional<FoundRecord>> find_max_timestamp() const;
-  // The same two lookups, which fail with Errc::limit if a batch decompresses to more than `max_batch_bytes`.
+  // The same two lookups, which fail with Errc::limit if they must decompress more than `max_batch_bytes` of a batch, or
+  // if the memory for that is short.
   Result<std::optional<FoundRecord>> find_by_timestamp_within(TimestampMs target, ByteCount max_batch_bytes) const;
   Result<std::optional<FoundRecord>> find_max_timestamp_within(ByteCount max_batch_bytes) const;
   EpochEndOffset end_offset_for_epoch(std::int32_t epoch) const;
@@ -300,6 +302,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
 
   // --- life ---
   void update_config(const LogConfig& config);
+  MemoryPool* large_work() const;  // for readers of large batches; null without a memory budget
   LogConfig config() const;
   Result<void> flush();  // to the log end; fsync happens outside the append lock
   Result<void> flush_up_to(Offset offset);

@@ -7,6 +7,7 @@
 #include "storage/health/load_guard.h"
 #include "storage/recovery/log_loader.h"
 #include "storage/recovery/segment_split.h"
+#include "storage/segment/batch_scan.h"
 #include "storage/segment/forward_reader.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -21,12 +22,14 @@ class EntryReader {
   FilePosition position() const { return position_; }
 
   // The bytes of the next entry, valid until the next call. Nothing at the end and before an incomplete entry.
-  // Errors: io; corrupt when the length field is impossible.
+  // Errors: io; corrupt when the length field is impossible, or a large entry does not match its checksum.
   Result<std::optional<BytesView>> next() {
     const std::optional<BytesView> prefix_bytes = TRY(reader_.bytes_at(position_, record::kMagicPrefix));
     if (!prefix_bytes) return prefix_bytes;
     const record::EntryPrefix prefix = TRY(record::read_prefix(*prefix_bytes));
-    return reader_.bytes_at(position_, static_cast<std::size_t>(prefix.total_size().value));
+    const auto size = static_cast<std::size_t>(prefix.total_size().value);
+    if (const auto fault = TRY(find_fault_in_large_entry(reader_, position_, size))) return Error{Errc::corrupt, *fault};
+    return reader_.bytes_at(position_, size);
   }
   void step_over(BytesView entry) { position_ += ByteCount{static_cast<std::int64_t>(entry.size())}; }
 

@@ -4,7 +4,10 @@
 
 #include <algorithm>
 
+#include "base/crc32c.h"
+#include "record/legacy.h"
 #include "record/walk.h"
+#include "storage/segment/forward_reader.h"
 
 namespace cordwood::storage {
 namespace {
@@ -81,6 +84,28 @@ Result<std::optional<BatchInfo>> first_batch_reaching(const ByteSource& file, Of
     const std::optional<BatchInfo> batch = TRY(scan.next());
     if (!batch || batch->last_offset >= target) return batch;
   }
+}
+
+Result<std::optional<std::string>> find_fault_in_large_entry(ForwardReader& reader, FilePosition position, std::size_t size) {
+  using Fault = std::optional<std::string>;
+  const auto at = [position](std::size_t index) { return position + ByteCount{static_cast<std::int64_t>(index)}; };
+  if (size <= kMaxUncheckedEntryBytes || !TRY(reader.bytes_at(at(size - 1), 1))) return Fault();
+  const std::optional<BytesView> start = TRY(reader.bytes_at(position, record::kAttributes));
+  if (!start) return Fault();
+  const auto offset = load_be<std::int64_t>(*start, record::kBaseOffset);
+  const auto magic = load_be<std::int8_t>(*start, record::kMagic);
+  if (magic < 0 || magic > 2) return Fault(fmt::format("unsupported magic {} at offset {}", magic, offset));
+  const auto stored = load_be<std::uint32_t>(*start, magic == 2 ? record::kCrc : record::kLegacyCrc);
+  std::uint32_t computed = 0;
+  for (std::size_t done = magic == 2 ? record::kAttributes : record::kMagic; done < size;) {
+    const std::optional<BytesView> read = TRY(reader.at_hand(at(done), 1));
+    if (!read) return Fault();
+    const BytesView piece = read->first(std::min(read->size(), size - done));
+    computed = magic == 2 ? crc32c(piece, computed) : continue_crc32_ieee(computed, piece);
+    done += piece.size();
+  }
+  if (computed == stored) return Fault();
+  return Fault(fmt::format("the batch at offset {} has CRC {:#010x}, computed {:#010x}", offset, stored, computed));
 }
 
 }  // namespace cordwood::storage

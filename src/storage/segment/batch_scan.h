@@ -6,6 +6,7 @@
 
 #include <array>
 #include <optional>
+#include <string>
 
 #include "base/file_range.h"
 #include "base/result.h"
@@ -29,6 +30,15 @@ struct BatchInfo {
 // The header at the start of `bytes`, which lie at `position`. Errors: corrupt when fewer bytes than a header of this
 // magic needs, or when the length field is below what any batch has.
 Result<BatchInfo> describe_batch(BytesView bytes, FilePosition position);
+
+class ForwardReader;
+
+// A corrupt length field can claim most of a segment, so a larger entry is checked before it is read into memory.
+inline constexpr std::size_t kMaxUncheckedEntryBytes = 4 * MiB;
+
+// Verifies, piece by piece, the checksum of the entry at `position` that claims `size` bytes, and returns what is wrong.
+// Returns nothing for a small or incomplete entry. Invalidates the reader's views. Errors: io.
+Result<std::optional<std::string>> find_fault_in_large_entry(ForwardReader& reader, FilePosition position, std::size_t size);
 
 class BatchScan {
  public:

@@ -1,6 +1,7 @@
 #include "storage/segment/batch_scan.h"
 
 #include "storage/log_testing.h"
+#include "storage/segment/forward_reader.h"
 
 namespace cordwood::storage::batch_scan_test {
 namespace {
@@ -15,6 +16,7 @@ class CountingSource final : public ByteSource {
   int native_fd() const override { return -1; }
   Result<std::size_t> read_at(FilePosition position, MutableBytesView into) const override {
     ++reads;
+    largest_read = std::max(largest_read, into.size());
     const auto at = static_cast<std::size_t>(position.value);
     if (at >= bytes_.size()) return std::size_t{0};
     const std::size_t size = std::min(into.size(), bytes_.size() - at);
@@ -23,6 +25,7 @@ class CountingSource final : public ByteSource {
   }
   FilePosition end() const { return {static_cast<std::int64_t>(bytes_.size())}; }
   mutable int reads = 0;
+  mutable std::size_t largest_read = 0;
 
  private:
   ByteVector bytes_;
@@ -35,6 +38,18 @@ ByteVector batches(int count, std::size_t value_size = 20) {
     all.insert(all.end(), batch.begin(), batch.end());
   }
   return all;
+}
+
+TEST(BatchScan, ALargeEntryIsCheckedInPieces) {
+  const ByteVector bytes = batches(2, 3 * MiB);
+  const CountingSource file(bytes);
+  ForwardReader reader(file, file.end());
+  const std::size_t size = bytes.size() / 2;
+  EXPECT_FALSE(find_fault_in_large_entry(reader, {0}, size).value());
+  EXPECT_FALSE(find_fault_in_large_entry(reader, {static_cast<std::int64_t>(size)}, size).value());
+  EXPECT_TRUE(find_fault_in_large_entry(reader, {0}, size + 1).value()) << "a corrupt length";
+  EXPECT_FALSE(find_fault_in_large_entry(reader, {0}, 3 * size).value()) << "incomplete";
+  EXPECT_LT(file.largest_read, std::size_t{1 * MiB});
 }
 
 TEST(BatchScan, WalksManySmallBatchesWithFewReads) {

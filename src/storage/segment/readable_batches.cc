@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "record/walk.h"
+#include "storage/segment/batch_scan.h"
 #include "storage/segment/forward_reader.h"
 
 namespace cordwood::storage {
@@ -38,7 +39,8 @@ class Surveyor {
   // A batch starts here and its checksum is right.
   Result<std::optional<record::EntryInfo>> batch_at(FilePosition position) {
     const std::optional<std::int64_t> size = TRY(plausible_size(position));
-    if (!size) return std::optional<record::EntryInfo>();
+    if (!size || TRY(find_fault_in_large_entry(log_, position, static_cast<std::size_t>(*size))))
+      return std::optional<record::EntryInfo>();
     const std::optional<BytesView> bytes = TRY(log_.bytes_at(position, static_cast<std::size_t>(*size)));
     if (!bytes) return std::optional<record::EntryInfo>();
     const Result<record::EntryInfo> entry = record::check_entry(*bytes);

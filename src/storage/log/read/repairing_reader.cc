@@ -95,6 +95,7 @@ Result<std::optional<FoundRecord>> RepairingReader::find_by_timestamp(TimestampM
   TRY(context_.lifecycle().check_not_failed());
   return missing_files_.retry([&] {
     TimeLookup lookup(segments_, context_.config(), max_batch_bytes);
+    lookup.reserve_from(context_.large_work());
     Result<std::optional<FoundRecord>> found = lookup.first_at_or_after(target, trace);
     if (lookup.met_suspect_index()) context_.listeners().request_repair();
     return found;
@@ -103,8 +104,11 @@ Result<std::optional<FoundRecord>> RepairingReader::find_by_timestamp(TimestampM
 
 Result<std::optional<FoundRecord>> RepairingReader::find_max_timestamp(std::optional<ByteCount> max_batch_bytes) {
   TRY(context_.lifecycle().check_not_failed());
-  return missing_files_.retry(
-      [&] { return TimeLookup(segments_, context_.config(), max_batch_bytes).with_max_timestamp(); });
+  return missing_files_.retry([&] {
+    return TimeLookup(segments_, context_.config(), max_batch_bytes)
+        .reserve_from(context_.large_work())
+        .with_max_timestamp();
+  });
 }
 
 void RepairingReader::report_corruption(Offset from, std::string_view what) {

@@ -2,6 +2,7 @@
 
 #include "record/legacy.h"
 #include "record/record.h"
+#include "record/stream/record_stream.h"
 #include "storage/directory_files.h"
 #include "storage/index/lookup_trace.h"
 #include "storage/segment/resuming_scan.h"
@@ -14,22 +15,30 @@ namespace {
 template <class Matches>
 Result<std::optional<FoundRecord>> first_record(const ByteSource& log, const BatchInfo& batch, Offset from,
                                                 const record::DecompressionLimits& limits, Matches matches) {
+  record::WorkMemory memory(limits);
+  if (!memory.charge(static_cast<std::size_t>(batch.size.value))) return Error{Errc::limit, memory.shortage()->what};
   ByteVector bytes(static_cast<std::size_t>(batch.size.value));
   bytes.resize(TRY(log.read_at(batch.position, bytes)));
   std::optional<FoundRecord> found;
-  const auto visit = [&](const auto& record) {
-    if (record.offset < from || !matches(record.timestamp)) return record::Walk::go_on;
-    found = FoundRecord{record.offset, record.timestamp, {}};
+  const auto visit = [&](Offset offset, TimestampMs timestamp) {
+    if (offset < from || !matches(timestamp)) return record::Walk::go_on;
+    found = FoundRecord{offset, timestamp, {}};
     if (batch.leader_epoch >= 0) found->epoch = LeaderEpoch{batch.leader_epoch};
     return record::Walk::stop;
   };
+  Result<void> walked;
   if (batch.magic < 2) {
-    TRY(record::for_each_legacy_record(bytes, visit, limits));
+    walked = record::for_each_legacy_record(
+        bytes, [&](const record::LegacyRecord& record) { return visit(record.offset, record.timestamp); }, limits);
   } else {
     const record::BatchView view = TRY(record::BatchView::parse(bytes));
-    TRY(record::for_each_record(view, visit, limits));
+    const record::BatchHeader header = view.header();
+    walked = record::for_each_shape(view, limits, [&](const record::RecordShape& shape) {
+      return visit(record::offset_of(header, shape), record::timestamp_of(header, shape));
+    });
   }
-  return found;
+  if (walked) return found;
+  return walked.error().code == Errc::locked ? Error{Errc::limit, walked.error().what} : walked.error();
 }
 
 void trace_answer(LookupTrace& trace, std::optional<Offset> segment, const std::optional<FoundRecord>& found) {
@@ -45,7 +54,10 @@ void trace_answer(LookupTrace& trace, std::optional<Offset> segment, const std::
 TimeLookup::TimeLookup(const LogSegments& segments, const LogConfig& config, std::optional<ByteCount> max_batch_bytes)
     : log_end_(segments.end()), list_(segments.published()), log_start_(segments.log_start()) {
   limits_.largest_record = config.max_decompressed_message_bytes;
-  if (max_batch_bytes) limits_.largest_batch = *max_batch_bytes;
+  if (max_batch_bytes) {
+    limits_.largest_batch = *max_batch_bytes;
+    limits_.when_memory_is_short = record::WhenMemoryIsShort::fail;
+  }
 }
 
 Result<std::optional<FoundRecord>> TimeLookup::scan_segment(const Segment& segment, const ByteSource& log,

@@ -18,6 +18,13 @@ class TimeLookup {
   // `max_batch_bytes` replaces the default limit on the decompressed size of a batch.
   TimeLookup(const LogSegments& segments, const LogConfig& config, std::optional<ByteCount> max_batch_bytes = {});
 
+  // Large batches then count against `memory`, which may be null. With `max_batch_bytes`, a lookup fails with
+  // Errc::limit rather than exceed it.
+  TimeLookup& reserve_from(MemoryPool* memory) {
+    limits_.memory = memory;
+    return *this;
+  }
+
   // The first record at or after the log start whose timestamp is at least `target`. `trace` may be null.
   Result<std::optional<FoundRecord>> first_at_or_after(TimestampMs target, LookupTrace* trace);
   // The record with the largest timestamp. Of several it returns the first, as Kafka does.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/resources/memory_budget.h"
 #include "storage/health/log_integrity.h"
 
 namespace cordwood::storage {
@@ -23,6 +24,10 @@ LogContext::~LogContext() = default;
 void LogContext::set_directory(const io::Path& directory) {
   all_directories_.push_front(directory);
   directory_.store(&all_directories_.front(), std::memory_order_release);
+}
+
+MemoryPool* LogContext::large_work() const {
+  return environment_.memory ? environment_.memory->large_work().get() : nullptr;
 }
 
 LogConfig LogContext::config() const {

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 
+#include "record/record.h"
 #include "storage/log/partition_log.h"
 #include "storage/log/state/log_lifecycle.h"
 #include "storage/log/state/log_listeners.h"
@@ -26,6 +27,7 @@ class LogContext {
   io::FileSystem& fs() const { return *environment_.fs; }
   Clock& clock() const { return *environment_.clock; }
   Logger& logger() const { return *environment_.logger; }
+  MemoryPool* large_work() const;  // null without a memory budget
   const TopicPartition& partition() const { return partition_; }
   bool is_metadata_log() const { return is_metadata_log_; }
 
