@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/cpus.h"
 #include "base/io_pool.h"
 #include "base/metrics/registry.h"
 #include "broker/cluster/cluster_member.h"
@@ -12,6 +13,7 @@
 #include "broker/configs/topic_configs.h"
 #include "broker/replication/fetch_session.h"
 #include "broker/groups/coordinator.h"
+#include "broker/handlers/request_limits.h"
 #include "broker/handlers/scratch.h"
 #include "broker/lifecycle/failure_monitor.h"
 #include "broker/lifecycle/single_node.h"
@@ -151,6 +153,8 @@ void Broker::create_services() {
   fetch_sessions_->limit_memory({memory().sessions().value / 8 * 3});
   delayed_operations_ = std::make_unique<DelayedOperations>();
   scratch_ = std::make_unique<HandlerScratch>(*io_pool_, memory());
+  scratch_->max_whole_batch = max_whole_batch_on_loop(
+      memory().total(), config_.num_network_threads > 0 ? config_.num_network_threads : available_cpus());
   if (shared_executor_ != nullptr) scratch_->worker.use_executor(*background_);
   group_commit_ = shared_executor_ != nullptr ? std::make_unique<storage::GroupCommit>(*background_)
                                               : std::make_unique<storage::GroupCommit>();

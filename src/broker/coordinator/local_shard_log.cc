@@ -79,13 +79,16 @@ Result<Offset> LocalShardLog::read_into(Replayable& target) {
       }
       at = next(batch.last_offset());
       const record::BatchHeader header = batch.header();
-      TRY(record::for_each_record(batch, [&](const record::RecordView& record) {
-        if (const Result<void> replayed = replay_record(target, &header, record); !replayed) {
-          broker_.logger().warn("{}: skipping the record at offset {}: {}", name(), record.offset,
-                                replayed.error().message());
-        }
-        return record::Walk::go_on;
-      }));
+      TRY(record::for_each_record(batch,
+                                  [&](const record::RecordView& record) {
+                                    if (const Result<void> replayed = replay_record(target, &header, record);
+                                        !replayed) {
+                                      broker_.logger().warn("{}: skipping the record at offset {}: {}", name(),
+                                                            record.offset, replayed.error().message());
+                                    }
+                                    return record::Walk::go_on;
+                                  },
+                                  {.memory = log.large_work()}));
     }
   }
   return end;

@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "base/resources/memory_budget.h"
 #include "base/threads/prefetch.h"
 #include "base/threads/spares.h"
 #include "broker/authorizer.h"
@@ -292,7 +293,9 @@ class ProduceCall final : public StagedProduce {
   ErrorCode validate(std::shared_ptr<Partition> partition, BytesView records,
                      const storage::TransactionRules& transaction_rules, ProduceResponse::Partition& into) {
     record::ValidatedBatch validated = record::validate_produce(in_frame(records), scratch_.rules);
-    needs_worker_ = !is_on_worker_ && validated.exceeds_decompression_limit;
+    // The worker takes one batch at a time, so batches that compete for memory on several loops succeed there.
+    needs_worker_ = !is_on_worker_ && (validated.exceeds_decompression_limit ||
+                                       validated.fault == record::ProduceFault::memory_unavailable);
     if (needs_worker_) return ErrorCode::NONE;
     decompressed_bytes_ += validated.decompressed_bytes.value;
     codec_bytes_ += validated.decompressed_bytes.value;
@@ -400,9 +403,11 @@ class ProduceCall final : public StagedProduce {
     rules.max_message_bytes = config.max_message_bytes;
     rules.target_compression = config.compression;
     rules.gzip_level = config.gzip_level;
-    // A thread inflates one batch at a time, so this bounds what bombs can make the process hold.
     rules.limits = {.largest_batch = {is_on_worker_ ? kMaxDecompressedBytes : kMaxLoopCodecBytes},
-                    .largest_record = config.max_decompressed_message_bytes};
+                    .largest_record = config.max_decompressed_message_bytes,
+                    .max_whole_batch = is_on_worker_ ? ByteCount{kMaxWholeBatchBytes} : broker_.scratch().max_whole_batch,
+                    .memory = broker_.memory().large_work().get(),
+                    .when_memory_is_short = record::WhenMemoryIsShort::fail};
     rules.max_rebuilt_bytes = std::max(ByteCount{kMaxRecompressedBytes}, config.max_message_bytes);
     rules.max_record_faults = record_errors_left_;
     rules.zstd_allowed = exchange_.version() >= kZstdProduceVersion;
@@ -431,6 +436,7 @@ class ProduceCall final : public StagedProduce {
       case record::ProduceFault::corrupt_message:
       case record::ProduceFault::message_too_large:
       case record::ProduceFault::unsupported_compression:
+      case record::ProduceFault::memory_unavailable:
         break;
       case record::ProduceFault::invalid_record:
         if (has_one_whole_batch(records)) into.log_start_offset = partition.log()->log_start_offset().value;

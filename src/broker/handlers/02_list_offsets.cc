@@ -41,7 +41,7 @@ constexpr std::int64_t kEarliestPendingUpload = -6;
 constexpr std::int32_t kConsumerReplicaId = -1;
 constexpr std::int32_t kDebuggingReplicaId = -2;  // any replica serves it
 constexpr std::int16_t kOffsetNotAvailableFrom = 5;
-// The largest decompressed batch that a search on the I/O pool may hold.
+// A search on the I/O pool decompresses at most this much of a batch.
 constexpr std::int64_t kMaxPoolSearchBytes = 16 * MiB;
 
 bool timestamp_is_served(std::int64_t timestamp, std::int16_t version) {

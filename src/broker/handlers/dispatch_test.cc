@@ -59,6 +59,7 @@ TEST(LimitsPage, HasTheOtherLimits) {
       {"Partitions of a Metadata response on the event loop", with_commas(kMaxLoopMetadataPartitions)},
       {"Topics that one Metadata request creates", with_commas(kMaxAutoCreatedTopics)},
       {"Produce data decompressed or recompressed on the event loop", mib(kMaxLoopCodecBytes)},
+      {"Decompressed size of a batch that is held in one piece", mib(kMaxWholeBatchBytes)},
       {"Decompressed size of one batch", mib(kMaxDecompressedBytes)},
       {"Decompressed size of one Produce request", mib(kMaxDecompressedBytes)},
       {"Uncompressed size of a batch that the broker recompresses", mib(kMaxRecompressedBytes)},

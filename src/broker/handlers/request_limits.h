@@ -4,6 +4,7 @@
 // Entries and text bytes are defined by protocol::RequestSize.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
@@ -36,6 +37,12 @@ inline constexpr std::int64_t kMaxLoopCodecBytes = 16 * MiB;
 inline constexpr std::int64_t kMaxDecompressedBytes = 256 * MiB;
 // Limits the uncompressed size of a batch that must be recompressed, unless max.message.bytes is larger.
 inline constexpr std::int64_t kMaxRecompressedBytes = 64 * MiB;
+// A batch that decompresses to more is validated as a stream.
+inline constexpr std::int64_t kMaxWholeBatchBytes = 4 * MiB;
+// Each event loop keeps buffers for such batches, so many loops with a small memory budget have a lower limit.
+constexpr ByteCount max_whole_batch_on_loop(ByteCount memory_budget, int loops) {
+  return {std::clamp<std::int64_t>(memory_budget.value / 32 / loops, 256 * KiB, kMaxWholeBatchBytes)};
+}
 // A Produce response lists at most this many invalid records.
 inline constexpr std::size_t kMaxRecordErrors = 10'000;
 

@@ -72,6 +72,7 @@ struct HandlerScratch {
   RemoteTopicCreator topic_creator;  // only for a cluster member
   groups::streams::InternalTopicCreator streams_topic_creator;
   RequestWorker worker;
+  ByteCount max_whole_batch;  // on an event loop; set at the start
   std::atomic<std::int64_t> next_rejection_warning_ns = INT64_MIN;  // on the monotonic clock
 };
 

@@ -9,7 +9,7 @@
 #include "inspector/views/views.h"
 #include "datadir/rendering.h"
 #include "record/legacy.h"
-#include "record/record_walk.h"
+#include "record/stream/record_stream.h"
 #include "record/walk.h"
 #include "storage/directory_files.h"
 #include "storage/log/retention.h"
@@ -261,10 +261,9 @@ Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& quer
     batch.compressed_bytes = info.size.value - static_cast<std::int64_t>(record::kHeaderSize);
     batch.records_total = header.record_count;
     if (is_whole) {
-      record::ScratchBuffer scratch;
-      const auto plain = record::plain_records(record::BatchView(bytes), header, kInspectorLimits, scratch);
+      const Result<ByteCount> plain = record::measure_plain_records(record::BatchView(bytes), inspector_limits(at));
       if (plain) {
-        batch.inflated_bytes = static_cast<std::int64_t>(plain->size());
+        batch.inflated_bytes = plain->value;
       } else {
         batch.problem = plain.error().message();
       }

@@ -369,7 +369,7 @@ Result<void> each_record(const PartitionAt& at, BytesView entry, std::int8_t mag
           ++shown.index;
           return wish;
         },
-        kInspectorLimits);
+        inspector_limits(at));
   }
   return record::for_each_legacy_record(
       entry,
@@ -384,7 +384,7 @@ Result<void> each_record(const PartitionAt& at, BytesView entry, std::int8_t mag
         ++shown.index;
         return wish;
       },
-      kInspectorLimits);
+      inspector_limits(at));
 }
 
 api::Bytes shown_bytes(BytesView bytes) {

@@ -33,6 +33,13 @@ namespace cordwood::inspector {
 // The largest batch that is read whole, and what its records may inflate to.
 inline constexpr ByteCount kLargestShownBatch{64 * MiB};
 inline constexpr record::DecompressionLimits kInspectorLimits{.largest_batch = kLargestShownBatch, .largest_record = kLargestShownBatch};
+// The same limits. Inside a broker, a large batch is not shown while its memory budget has no room for it.
+inline record::DecompressionLimits inspector_limits(const PartitionAt& at) {
+  record::DecompressionLimits limits = kInspectorLimits;
+  if (at.is_live && at.log) limits.memory = at.log->large_work();
+  limits.when_memory_is_short = record::WhenMemoryIsShort::fail;
+  return limits;
+}
 
 struct SegmentAt {
   Offset base;

@@ -116,9 +116,11 @@ void ReplicaFetcher::fetch(MonotonicNs now) {
   request_ = wait > DurationMs{0} ? Request::long_poll : Request::immediate;
 
   const std::int16_t version = replica_fetch_version(target_.metadata_version);
-  protocol::FetchRequest request{.max_wait_ms = clamp_to_int32(wait.value),
-                                 .min_bytes = clamp_to_int32(config.replica_fetch_min_bytes.value),
-                                 .max_bytes = clamp_to_int32(config.replica_fetch_response_max_bytes.value)};
+  protocol::FetchRequest request{
+      .max_wait_ms = clamp_to_int32(wait.value),
+      .min_bytes = clamp_to_int32(config.replica_fetch_min_bytes.value),
+      .max_bytes =
+          clamp_to_int32(std::min(config.replica_fetch_response_max_bytes, context_.max_response_bytes).value)};
   if (version >= 15) {
     request.replica_state = {config.node_id.value, context_.broker_epoch()};
   } else {

@@ -6,6 +6,7 @@
 #include <map>
 #include <utility>
 
+#include "base/resources/memory_budget.h"
 #include "broker/broker.h"
 #include "broker/replication/follower/replica_fetcher.h"
 
@@ -181,6 +182,9 @@ class ReplicaFetchers::Impl {
 };
 
 Result<std::unique_ptr<ReplicaFetchers>> ReplicaFetchers::start(Broker& broker) {
+  // Each fetcher holds one response at a time, and each leader has its own fetchers.
+  const std::int64_t per_leader = broker.memory().responses().value / 2;
+  const std::int64_t per_fetcher = per_leader / std::max<std::int64_t>(broker.config().num_replica_fetchers, 1);
   return std::make_unique<ReplicaFetchers>(FetcherContext{
       .config = broker.config(),
       .clock = broker.clock(),
@@ -192,7 +196,8 @@ Result<std::unique_ptr<ReplicaFetchers>> ReplicaFetchers::start(Broker& broker) 
       .broker_epoch = [&broker] { return broker.broker_epoch(); },
       .log_failed = [&broker](const storage::PartitionLog& log, const Error& why) { broker.log_failed(log, why); },
       .timers = broker.control_loop(),
-      .fs = broker.environment().fs});
+      .fs = broker.environment().fs,
+      .max_response_bytes = {std::max<std::int64_t>(per_fetcher, 1 * MiB)}});
 }
 
 ReplicaFetchers::ReplicaFetchers(FetcherContext context) : impl_(std::make_unique<Impl>(std::move(context))) {}

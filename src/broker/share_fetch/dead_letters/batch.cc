@@ -17,7 +17,7 @@ namespace {
 // A batch of several records stays below this size, whatever the topic allows.
 constexpr std::int64_t kDeadLetterBatchBytes = 1 * MiB;
 constexpr ByteCount kOriginalsReadBytes{64 * KiB};
-// Originals in a batch that decompresses to more than this, and more than max.message.bytes, are not copied.
+// Originals beyond this many decompressed bytes of their batch, and beyond max.message.bytes, are not copied.
 constexpr ByteCount kOriginalsDecompressedBytes{16 * MiB};
 
 class DeadLetterBatchBuilder {
@@ -66,8 +66,9 @@ class DeadLetterBatchBuilder {
       if (!is_done_ && offset_ == original.offset) add(original.key, original.value);
       return is_done_ ? record::Walk::stop : record::Walk::go_on;
     };
-    const record::DecompressionLimits limits{.largest_batch =
-                                                 std::max(kOriginalsDecompressedBytes, options_.max_message_bytes)};
+    const record::DecompressionLimits limits{
+        .largest_batch = std::max(kOriginalsDecompressedBytes, options_.max_message_bytes),
+        .memory = options_.originals->large_work()};
     // The records that an error hides get letters without a key and value, like those that were compacted away.
     (void)(entry.header ? record::for_each_record(record::BatchView(bytes), visit, limits)
                         : record::for_each_legacy_record(bytes, visit, limits));

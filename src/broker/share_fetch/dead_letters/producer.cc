@@ -24,7 +24,7 @@ record::ValidationRules dead_letter_validation_rules(const Partition& partition,
           .max_message_bytes = config.max_message_bytes,
           .target_compression = config.compression,
           .gzip_level = config.gzip_level,
-          .limits = {.largest_record = config.max_decompressed_message_bytes},
+          .limits = {.largest_record = config.max_decompressed_message_bytes, .memory = partition.log()->large_work()},
           .now = now,
           .max_record_faults = 1};
 }
