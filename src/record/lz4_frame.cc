@@ -5,7 +5,6 @@
 #include <lz4hc.h>
 
 #include <memory>
-#include <optional>
 
 #include "record/codec_output.h"
 #include "record/codecs.h"
@@ -118,28 +117,27 @@ class Lz4Reader {
   // Reads one block. Returns true at the end of the data.
   template <class Output>
   Result<bool> step(Output& output) {
-    if (!header_) {
+    if (header_.size == 0) {
       header_ = TRY(read_frame_header(input_, checksum_));
-      input_ = input_.subspan(header_->size);
+      input_ = input_.subspan(header_.size);
     }
-    const FrameHeader& header = *header_;
     if (input_.size() < 4) return Error{Errc::corrupt, "lz4: the data ends without an end mark"};
     std::uint32_t tag = load_le32(input_, 0);
     input_ = input_.subspan(4);
     std::size_t size = tag & ~kStoredBit;
     if (size == 0) {
       // What follows the end mark (a content checksum, another frame) is not looked at, as Kafka does not.
-      if (header.content_checksum && input_.size() < 4)
+      if (header_.content_checksum && input_.size() < 4)
         return Error{Errc::corrupt, "lz4: the data ends inside the content checksum"};
       return true;
     }
-    if (size > header.largest_block)
+    if (size > header_.largest_block)
       return Error{Errc::corrupt, fmt::format("lz4: a block has {} bytes, more than the frame's limit of {}", size,
-                                              header.largest_block)};
+                                              header_.largest_block)};
     if (size > input_.size()) return Error{Errc::corrupt, "lz4: the data ends inside a block"};
     BytesView block = input_.first(size);
     input_ = input_.subspan(size);
-    if (header.block_checksum) {
+    if (header_.block_checksum) {
       if (input_.size() < 4) return Error{Errc::corrupt, "lz4: the data ends inside a block checksum"};
       if (load_le32(input_, 0) != xxhash32(block))
         return Error{Errc::corrupt, "lz4: a block does not match its checksum"};
@@ -148,17 +146,17 @@ class Lz4Reader {
     if ((tag & kStoredBit) != 0) {
       output.append(block);
     } else {
-      MutableBytesView room = output.room(std::min(header.largest_block, std::max<std::size_t>(size * 4, kWrittenBlockSize)));
-      std::size_t offered = std::min(room.size(), header.largest_block);
+      MutableBytesView room = output.room(std::min(header_.largest_block, std::max<std::size_t>(size * 4, kWrittenBlockSize)));
+      std::size_t offered = std::min(room.size(), header_.largest_block);
       int inflated = LZ4_decompress_safe(lz4_chars(block.data()), lz4_chars(room.data()), static_cast<int>(size),
                                          static_cast<int>(offered));
-      if (inflated < 0 && offered < header.largest_block) {
+      if (inflated < 0 && offered < header_.largest_block) {
         // Either damaged or larger than the room offered: decide with all the room that a block may take.
-        room = output.room(header.largest_block);
-        offered = std::min(room.size(), header.largest_block);
+        room = output.room(header_.largest_block);
+        offered = std::min(room.size(), header_.largest_block);
         inflated = LZ4_decompress_safe(lz4_chars(block.data()), lz4_chars(room.data()), static_cast<int>(size),
                                        static_cast<int>(offered));
-        if (inflated < 0 && offered < header.largest_block) {
+        if (inflated < 0 && offered < header_.largest_block) {
           output.advance(room.size());
           return output.limit_error();
         }
@@ -173,7 +171,7 @@ class Lz4Reader {
  private:
   BytesView input_;
   Lz4HeaderChecksum checksum_;
-  std::optional<FrameHeader> header_;
+  FrameHeader header_;  // its size is 0 until it has been read
 };
 
 }  // namespace
