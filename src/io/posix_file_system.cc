@@ -11,7 +11,9 @@
 #include <cerrno>
 #include <tuple>
 
+#include "io/disk_space.h"
 #include "io/file_system.h"
+#include "io/open_file_errors.h"
 #include "io/posix_file.h"
 #include "io/stream_file.h"
 
@@ -199,7 +201,9 @@ Result<void> PosixFileSystem::remove_directory_tree(const Path& directory) {
     Path path = join(directory, entry.name);
     Result<void> removed = entry.kind == Kind::directory ? remove_directory_tree(path) : remove_file(path);
     // Somebody else may be clearing the same tree.
-    if (!removed && removed.error().code != Errc::not_found) return removed;
+    if (removed || removed.error().code == Errc::not_found) continue;
+    // The other files go on to be removed, and rmdir reports that this one is left.
+    if (!is_kept_by_open_file(removed.error())) return removed;
   }
   if (::rmdir(directory.c_str()) != 0 && errno != ENOENT) return call_failed("rmdir", directory);
   return {};
@@ -212,7 +216,10 @@ Result<void> PosixFileSystem::sync_directory(const Path& directory) {
     return sync_through_open_descriptor(directory, fd.error());
   }
   PosixFile file(TRY(std::move(fd)), directory);
-  return file.sync();
+  Result<void> synced = file.sync();
+  // Some network and shared-folder file systems cannot sync a directory. That is not a lost write.
+  if (!synced && (synced.error().sys_errno == EINVAL || synced.error().sys_errno == ENOTSUP)) return {};
+  return synced;
 }
 
 Result<void> PosixFileSystem::set_modified(const Path& file, TimestampMs modified) {
@@ -232,12 +239,7 @@ Result<Path> PosixFileSystem::canonical(const Path& path) {
 Result<DiskSpace> PosixFileSystem::space(const Path& directory) {
   struct statvfs status;
   if (::statvfs(directory.c_str(), &status) != 0) return call_failed("statvfs", directory);
-  auto unit = static_cast<std::int64_t>(status.f_frsize);
-  const InodeCounts inodes{static_cast<std::int64_t>(status.f_files), static_cast<std::int64_t>(status.f_favail)};
-  return DiskSpace{.total = {static_cast<std::int64_t>(status.f_blocks) * unit},
-                   .available = {static_cast<std::int64_t>(status.f_bavail) * unit},
-                   .used = ByteCount{static_cast<std::int64_t>(status.f_blocks - status.f_bfree) * unit},
-                   .inodes = inodes.total > 0 ? std::optional(inodes) : std::nullopt};
+  return disk_space_of(status, directory);
 }
 
 // A lock of the open file description (F_OFD_SETLK): it and the record locks of F_SETLK, a JVM's, exclude each other.

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "io/open_file_errors.h"
+#include "storage/directory_files.h"
 #include "storage/health/log_integrity.h"
 #include "storage/segment/open_files.h"
 
@@ -53,6 +55,7 @@ Result<std::shared_ptr<PartitionLog>> LogProvisioner::create(const NewLog& reque
     if (deps_.directories.is_offline(directory)) continue;
     const io::Path path = io::join(deps_.directories.path(directory), partition.to_string());
     const Result<bool> existed = env_.fs->exists(path);
+    if (existed && *existed) TRY(check_owner(request, path));
     Result<std::shared_ptr<PartitionLog>> log = open_new_log(request, path);
     if (log) {
       const RegisteredLog entry{*log, directory};
@@ -69,6 +72,26 @@ Result<std::shared_ptr<PartitionLog>> LogProvisioner::create(const NewLog& reque
     if (is_out_of_descriptors(last_error)) break;  // the next directory would fail the same way
   }
   return last_error;
+}
+
+// On a volume that ignores case, the directory may be that of an open log, and opening it again would change its files.
+Result<void> LogProvisioner::check_owner(const NewLog& request, const io::Path& path) const {
+  const Result<std::optional<Uuid>> read = read_partition_metadata(*env_.fs, path);
+  if (!read && is_out_of_descriptors(read.error())) return read.error();
+  // Opening the log reports a file that cannot be read.
+  const Uuid owner = read ? read->value_or(request.topic_id) : request.topic_id;
+  if (owner == request.topic_id) return {};
+  Error error{Errc::invalid,
+              fmt::format("{} belongs to topic id {}, not {}", path, owner.to_string(), request.topic_id.to_string())};
+  for (const RegisteredLog& entry : deps_.registry.entries()) {
+    if (entry.log->topic_id() != owner) continue;
+    error.what += fmt::format(
+        "; it holds the topic {}. If the file system ignores case, delete the topic {} and "
+        "choose another name",
+        entry.log->partition().topic, request.partition.topic);
+    break;
+  }
+  return error;
 }
 
 Result<std::shared_ptr<PartitionLog>> LogProvisioner::open_new_log(const NewLog& request, const io::Path& path) {
@@ -105,7 +128,10 @@ std::vector<std::size_t> LogProvisioner::rank_directories(std::optional<Uuid> pr
 Result<void> LogProvisioner::delete_half_created(const TopicPartition& partition) {
   for (auto it = half_created_.find(partition); it != half_created_.end(); it = half_created_.find(partition)) {
     const std::optional<std::size_t> directory = deps_.directories.index_of(it->second);
-    if (directory && !deps_.directories.is_offline(*directory)) TRY(env_.fs->remove_directory_tree(it->second));
+    if (directory && !deps_.directories.is_offline(*directory)) {
+      const Result<void> removed = env_.fs->remove_directory_tree(it->second);
+      if (!removed && !io::is_kept_by_open_file(removed.error())) return removed.error();
+    }
     half_created_.erase(it);
   }
   return {};
@@ -136,6 +162,14 @@ Result<void> LogProvisioner::remove(const TopicPartition& partition) {
   return entry ? remove_open_log(*entry) : Result<void>();
 }
 
+Result<void> LogProvisioner::delete_in_place(const TopicPartition& partition, const io::Path& path) {
+  Result<void> deleted = deps_.deleter.delete_now(path);
+  if (deleted || !io::is_kept_by_open_file(deleted.error())) return deleted;
+  // Only hidden files are left. The deleter must not retry, because a new log may take this name.
+  half_created_.emplace(partition, path);
+  return {};
+}
+
 Result<void> LogProvisioner::remove_open_log(const RegisteredLog& entry) {
   const TopicPartition& partition = entry.log->partition();
   deps_.checkpoints.mark_stale(partition);
@@ -148,7 +182,7 @@ Result<void> LogProvisioner::remove_open_log(const RegisteredLog& entry) {
   deps_.cleaner.resume(partition);
   if (!renamed && renamed.error().code == Errc::no_space) {
     // A full disk may lack the space for the longer name. Deleting the files at once frees some.
-    renamed = deps_.deleter.delete_now(entry.log->directory());
+    renamed = delete_in_place(partition, entry.log->directory());
   }
   const bool was_already_gone =
       !renamed && renamed.error().code == Errc::not_found && !deps_.directories.check_vanished(entry.directory);
@@ -166,7 +200,8 @@ void LogProvisioner::remove_pending_log(const PendingLogPtr& pending) {
     deps_.checkpoints.mark_stale(pending->partition);
     const io::Path target = deleted_path(pending->directory, pending->partition);
     Result<void> renamed = env_.fs->rename(pending->path(), target);
-    if (!renamed && renamed.error().code == Errc::no_space) renamed = deps_.deleter.delete_now(pending->path());
+    if (!renamed && renamed.error().code == Errc::no_space)
+      renamed = delete_in_place(pending->partition, pending->path());
     if (renamed) renamed = env_.fs->sync_directory(pending->log_dir);
     if (renamed) {
       deps_.deleter.delete_after_default_delay(target);

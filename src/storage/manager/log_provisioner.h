@@ -72,10 +72,14 @@ class LogProvisioner {
  private:
   Result<std::shared_ptr<PartitionLog>> find_or_create(const NewLog& request) EXCLUDES(mu_);
   Result<std::shared_ptr<PartitionLog>> create(const NewLog& request) REQUIRES(mu_);
+  // Fails if the existing directory `path` holds a log of another topic.
+  Result<void> check_owner(const NewLog& request, const io::Path& path) const;
   Result<std::shared_ptr<PartitionLog>> open_new_log(const NewLog& request, const io::Path& path);
   // Returns the online directories, best first.
   std::vector<std::size_t> rank_directories(std::optional<Uuid> preferred) const;
   Result<void> delete_half_created(const TopicPartition& partition) REQUIRES(mu_);
+  // For a disk that is too full to rename the directory.
+  Result<void> delete_in_place(const TopicPartition& partition, const io::Path& path) REQUIRES(mu_);
   Result<void> remove_open_log(const RegisteredLog& entry) REQUIRES(mu_);
   void remove_pending_log(const PendingLogPtr& pending) REQUIRES(mu_);
   // Returns a new "-delete" path for the partition's directory.
@@ -86,7 +90,7 @@ class LogProvisioner {
   CreationRetries retries_;
 
   Mutex mu_;
-  // The partition directories that failed attempts to create a log have left behind.
+  // The partition directories without records that failed attempts to create or delete a log have left behind.
   std::multimap<TopicPartition, io::Path> half_created_ GUARDED_BY(mu_);
 };
 

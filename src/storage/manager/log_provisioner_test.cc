@@ -4,6 +4,7 @@
 #include <thread>
 #include <vector>
 
+#include "storage/directory_files.h"
 #include "storage/manager/log_move.h"
 #include "storage/manager/manager_testing.h"
 
@@ -54,6 +55,27 @@ TEST(LogProvisioner, ALogWhoseDirectoryFailsDuringItsCreationIsNotServed) {
   test.fs.before_each_call(nullptr);
   EXPECT_FALSE(test.registry.find(partition_of("t")));
   EXPECT_FALSE(test.exists("/d1/t-0"));
+}
+
+TEST(LogProvisioner, TheDirectoryOfAnotherTopicIsNotTouched) {
+  Provisioning test;
+  test.fs.create_directories("/d0/t-0").value();
+  write_partition_metadata(test.fs, "/d0/t-0", Uuid{8, 8}).value();
+  EXPECT_TRUE(test.create("t").error().what.contains("/d0/t-0 belongs to topic id"));
+  EXPECT_EQ(test.fs.list("/d0/t-0").value().size(), 1U);
+  EXPECT_FALSE(test.directories->is_offline(0));
+}
+
+TEST(LogProvisioner, AnOpenFileOnAFullNetworkDiskDoesNotTakeItOffline) {
+  Provisioning test;
+  test.create("t").value();
+  test.fs.before_each_call([&](io::FileCall call, const std::string& /*subject*/) {
+    if (call == io::FileCall::rename) test.fail(call, ENOSPC);
+    if (call == io::FileCall::remove) test.fail(call, ENOTEMPTY);
+  });
+  EXPECT_TRUE(test.provisioner.remove(partition_of("t")));
+  test.fs.before_each_call(nullptr);
+  EXPECT_FALSE(test.directories->is_offline(0));
 }
 
 // Moves the log t-0 from /d0 to /d1, and takes /d1 offline during the first rename whose subject contains `trigger`.

@@ -33,7 +33,7 @@ bool claim_metadata_space(io::FileSystem& fs, const io::Path& metadata_dir, Byte
     if (reserved >= size) return true;
     // File systems that cannot allocate ahead report success below, so the free space has to decide.
     const Result<io::DiskSpace> space = fs.space(metadata_dir);
-    if (space && reserved + space->available < size) return false;
+    if (space && space->available < size - reserved) return false;
   }
   const Result<void> claimed = (*file)->reserve(status->size + size);
   return claimed || claimed.error().code != Errc::no_space;
@@ -41,7 +41,8 @@ bool claim_metadata_space(io::FileSystem& fs, const io::Path& metadata_dir, Byte
 
 bool is_disk_full(io::FileSystem& fs, const io::Path& metadata_dir) {
   const Result<io::DiskSpace> space = fs.space(metadata_dir);
-  return !space || space->available < kStartReserve;
+  // A file system that reports no size is not full.
+  return space ? space->available < kStartReserve : space.error().code != Errc::unsupported;
 }
 
 void keep_start_reserve(io::FileSystem& fs, const io::Path& metadata_dir, ByteCount wanted) {

@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 
+#include "io/open_file_errors.h"
 #include "storage/manager/maintenance/linked_directory.h"
 #include "storage/segment/open_files.h"
 
@@ -59,14 +60,21 @@ void PartitionDirectoryDeleter::delete_later(const io::Path& path, DurationMs de
       return;
     }
   }
-  tasks_.run_after(delay, [this, path = path] {
-    const Result<void> deleted = delete_now(path);
-    if (deleted) return;
-    if (is_out_of_descriptors(deleted.error())) delete_later(path, kShortageRetryDelay);
-    if (const std::optional<std::size_t> directory = directories_.index_of(path)) {
-      directories_.report_log_error(*directory, deleted.error());
-    }
-  });
+  tasks_.run_after(delay, [this, path = path] { delete_or_retry(path); });
+}
+
+void PartitionDirectoryDeleter::delete_or_retry(const io::Path& path) {
+  constexpr DurationMs kOpenFileRetryDelay{5'000};
+  const Result<void> deleted = delete_now(path);
+  if (deleted) return;
+  if (io::is_kept_by_open_file(deleted.error())) {
+    env_.logger->debug("{} still has an open file, so its deletion is repeated later", path);
+    return delete_later(path, kOpenFileRetryDelay);
+  }
+  if (is_out_of_descriptors(deleted.error())) delete_later(path, kShortageRetryDelay);
+  if (const std::optional<std::size_t> directory = directories_.index_of(path)) {
+    directories_.report_log_error(*directory, deleted.error());
+  }
 }
 
 Result<void> PartitionDirectoryDeleter::delete_now(const io::Path& path) {

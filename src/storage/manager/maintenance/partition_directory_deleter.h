@@ -33,8 +33,8 @@ class PartitionDirectoryDeleter {
   // Call it after BackgroundTasks::start(). The delays of earlier requests count from here.
   void start();
 
-  // Deletes the directory in the background. A lack of file descriptors is retried; another error takes the log
-  // directory offline.
+  // Deletes the directory in the background. It retries while descriptors are short, and while an open file keeps the
+  // directory on NFS or FUSE. Another error takes the log directory offline.
   void delete_later(const io::Path& path, DurationMs delay);
   // For a log whose topic settings are unknown: uses the default of file.delete.delay.ms.
   void delete_after_default_delay(const io::Path& path) { delete_later(path, DurationMs{default_delay_ms_}); }
@@ -55,6 +55,7 @@ class PartitionDirectoryDeleter {
     DurationMs delay;
   };
 
+  void delete_or_retry(const io::Path& path);
   // Returns why files remain in `target`, or an empty string if none do.
   Result<std::string> clear_link_target(const io::Path& target);
 

@@ -39,4 +39,22 @@ TEST(PartitionDirectoryDeleter, RetriesALackOfDescriptorsAndReportsADiskError) {
   }
 }
 
+TEST(PartitionDirectoryDeleter, WaitsForAFileThatNfsOrFuseKeepsWhileItIsOpen) {
+  for (const int sys_errno : {ENOTEMPTY, EBUSY}) {
+    ManagerParts parts;
+    PartitionDirectoryDeleter deleter(parts.env, *parts.directories, parts.registry, parts.pending, parts.tasks);
+    parts.tasks.start(parts.executor);
+    deleter.start();
+    testing_support::put(parts.fs, "/d0/old/file", "x");
+    deleter.delete_later("/d0/old", DurationMs{0});
+    parts.fail(io::FileCall::remove, sys_errno);
+    for (int round = 0; round < 3; ++round) parts.advance(DurationMs{60'000});
+    EXPECT_TRUE(parts.exists("/d0/old"));
+    parts.fs.disarm();
+    parts.advance(DurationMs{60'000});
+    EXPECT_FALSE(parts.exists("/d0/old"));
+    EXPECT_FALSE(parts.directories->is_offline(0));
+  }
+}
+
 }  // namespace cordwood::storage::partition_directory_deleter_test
