@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <string>
 #include <utility>
 
 #include "base/threads/prefetch.h"
@@ -11,6 +12,32 @@
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
+namespace {
+
+std::string cause_of_roll(RollReason reason, const LogConfig& config, bool is_metadata_log) {
+  const char* prefix = is_metadata_log ? "metadata.log." : "";
+  switch (reason) {
+    case RollReason::size:
+      // Only internal.segment.bytes can be this small.
+      return fmt::format("would exceed {}{}segment.bytes={}", config.segment_bytes < ByteCount{MiB} ? "internal." : "",
+                         prefix, config.segment_bytes.value);
+    case RollReason::time:
+      return fmt::format("would span more time than {}{}={}{}", prefix,
+                         effective_segment_ms(config) < config.segment_ms ? "max.compaction.lag.ms" : "segment.ms",
+                         effective_segment_ms(config).value,
+                         config.segment_jitter_ms > DurationMs{0} ? " less its share of segment.jitter.ms" : "");
+    case RollReason::offset_index_full:
+    case RollReason::time_index_full:
+      return fmt::format("has an index that reached segment.index.bytes={}", config.segment_index_bytes.value);
+    case RollReason::relative_offset_overflow:
+      return "would span more than 2147483647 offsets";
+    case RollReason::none:
+      break;
+  }
+  return "takes no more appends after a truncation or an incomplete write";
+}
+
+}  // namespace
 
 Result<void> SegmentRoller::roll(Offset new_base) {
   segments_.locks().expect_io();
@@ -61,15 +88,31 @@ Result<bool> SegmentRoller::prepare_for(std::span<const BatchToAppend> batches, 
   const Result<RollCandidate> candidate = active.roll_candidate();
   if (!candidate) return candidate.error();
   const TimestampMs now = candidate->ages_by_records() ? kNoTimestamp : context_.clock().now();
-  const bool is_due = should_roll(*candidate, append, context_.locked_config(), now) != RollReason::none;
-  if (!is_due && !is_torn && !segments_.is_active_sealed()) return false;
+  const RollReason reason = should_roll(*candidate, append, context_.locked_config(), now);
+  if (reason == RollReason::none && !is_torn && !segments_.is_active_sealed()) return false;
 
   // The first offset of a compressed legacy batch is unknown, so take the lowest that it can be.
   const BatchInfo& first = batches.front().info;
   const Offset first_offset = first.magic < 2 ? Offset{first.last_offset.value - INT32_MAX} : first.base_offset;
   TRY(roll(std::max(first_offset, log_end)));
+  log_roll(reason);
   TRY(segments_.active().prepare_for_append());
   return true;
+}
+
+void SegmentRoller::log_roll(RollReason reason) {
+  constexpr DurationNs kLogInterval = to_ns({60'000});
+  const std::string line = fmt::format("{}: rolled a new segment at offset {}, because the previous one {}",
+                                       context_.partition().to_string(), segments_.active().base_offset(),
+                                       cause_of_roll(reason, context_.locked_config(), context_.is_metadata_log()));
+  const MonotonicNs now = context_.clock().monotonic();
+  if (roll_logged_at_ && now - *roll_logged_at_ < kLogInterval) {
+    ++unlogged_rolls_;
+    return context_.logger().debug("{}", line);
+  }
+  roll_logged_at_ = now;
+  const std::int64_t others = std::exchange(unlogged_rolls_, 0);
+  context_.logger().info("{}{}", line, others == 0 ? "" : fmt::format(" ({} more since the last such line)", others));
 }
 
 bool SegmentRoller::may_need_io(ByteCount size) const {

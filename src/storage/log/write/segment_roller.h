@@ -3,6 +3,8 @@
 // The caller holds the append lock, decides what an error means for the log, and notifies the roll listener.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <span>
 
 #include "storage/log/state/log_context.h"
@@ -10,6 +12,7 @@
 #include "storage/log/state/log_ledger.h"
 #include "storage/log/state/log_segments.h"
 #include "storage/log/write/append_batches.h"
+#include "storage/segment/roll_rules.h"
 
 namespace cordwood::storage {
 
@@ -33,10 +36,15 @@ class SegmentRoller {
   Result<bool> restore_active_file() REQUIRES(kAppendLock);
 
  private:
+  // Logs at most one line per minute at INFO, and the others at DEBUG.
+  void log_roll(RollReason reason) REQUIRES(kAppendLock);
+
   const LogContext& context_;
   LogSegments& segments_;
   LogLedger& ledger_;
   LogDurability& durability_;
+  std::optional<MonotonicNs> roll_logged_at_ GUARDED_BY(kAppendLock);
+  std::int64_t unlogged_rolls_ GUARDED_BY(kAppendLock) = 0;
 };
 
 }  // namespace cordwood::storage

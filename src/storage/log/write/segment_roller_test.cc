@@ -28,5 +28,18 @@ TEST_F(SegmentRollerTest, RollsInsteadOfAppendingAfterATornTail) {
   EXPECT_EQ(testing_support::content_of(*world.fs, path(0, ".log")), torn);
 }
 
+TEST_F(SegmentRollerTest, LogsTheCauseOfARollAtMostOnceAMinute) {
+  close();
+  options.config.segment_ms = DurationMs{1};
+  load();
+  for (std::int64_t i = 0; i < 4; ++i) add({.timestamp = TimestampMs{10 * i}});
+  world.clock.advance(DurationMs{60'000});
+  add({.timestamp = TimestampMs{100}});
+  const std::string cause = ", because the previous one would span more time than segment.ms=1";
+  EXPECT_EQ(world.logger.lines(),
+            (std::vector{"INFO t-0: rolled a new segment at offset 1" + cause,
+                         "INFO t-0: rolled a new segment at offset 4" + cause + " (2 more since the last such line)"}));
+}
+
 }  // namespace
 }  // namespace cordwood::storage::segment_roller_test
