@@ -51,7 +51,8 @@ metadata::TopicRules topic_rules(Broker& broker, metadata::PartitionGate gate) {
           .us = broker.config().node_id,
           .directories = broker.controller().online_directories(),
           .random = &broker.random(),
-          .gate = std::move(gate)};
+          .gate = std::move(gate),
+          .files = broker.environment().fs};
 }
 
 protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const std::string& name) {

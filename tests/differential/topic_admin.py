@@ -80,6 +80,8 @@ class Side:
             if value == ZERO:
                 return "zero"
             return "id of " + self.names[value] if value in self.names else "an id"
+        if key == "error_message" and value:
+            return value.split(" Cordwood is running as a single node:")[0]  # advice that follows Kafka's text
         if value == self.port:
             return "the port"
         return "the cluster" if key == "cluster_id" and value else value

@@ -55,6 +55,7 @@ metadata::TopicRules cluster_topic_rules(const Services& services, const std::sh
                              .random = services.environment.random,
                              .has_several_brokers = true};
   rules.gate = partition_gate(quota);
+  rules.files = services.environment.fs;  // the brokers of a local cluster use the same volume
   return rules;
 }
 

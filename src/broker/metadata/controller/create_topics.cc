@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <string_view>
 
+#include "base/text/strings.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/controller/topic_decisions.h"
 #include "broker/metadata/topic_name.h"
+#include "storage/directory_files.h"
 
 namespace cordwood::broker::metadata {
 namespace {
@@ -37,6 +40,56 @@ std::optional<Refusal> check_name(const Image& image, const std::string& name, c
   }
   return std::nullopt;
 }
+
+// Whether a new topic `name` would get the partition directories of a topic whose name differs only in case.
+bool would_share_directories(io::FileSystem& files, const io::Path& log_dir, const std::string& name,
+                             const Image& image) {
+  const Result<bool> ignores_case = files.exists(io::join(log_dir, to_ascii_upper(storage::kMetaProperties)));
+  if (ignores_case && *ignores_case) return true;
+  const auto owner = storage::read_partition_metadata(files, io::join(log_dir, name + "-0"));
+  return owner && owner->has_value() && image.topic(**owner) != nullptr;
+}
+
+// The names of the existing topics and of those that a request has created so far.
+class NamesIgnoringCase {
+ public:
+  NamesIgnoringCase(const Image& image, const std::vector<RequestedTopic>& requested, const TopicRules& rules)
+      : image_(image), rules_(rules) {
+    Names wanted;
+    for (const RequestedTopic& topic : requested) wanted.insert(topic.name);
+    for (const auto& [name, topic] : image.topics) {
+      if (wanted.contains(name)) add(name);
+    }
+  }
+
+  // `name` must outlive this object.
+  void add(std::string_view name) { taken_.insert(name); }
+
+  std::optional<Refusal> check(const std::string& name) const {
+    const auto other = taken_.find(name);
+    if (rules_.files == nullptr || other == taken_.end()) return std::nullopt;
+    const auto is_shared = [&](const io::Path& log_dir) {
+      return would_share_directories(*rules_.files, log_dir, name, image_);
+    };
+    if (std::ranges::none_of(rules_.config->log_dirs, is_shared)) return std::nullopt;
+    return Refusal{ErrorCode::INVALID_TOPIC_EXCEPTION,
+                   fmt::format("Topic '{}' collides with existing topic: {}. The broker's file system does not "
+                               "distinguish upper and lower case, so choose another name.",
+                               name, *other)};
+  }
+
+ private:
+  struct LessIgnoringCase {
+    bool operator()(std::string_view left, std::string_view right) const {
+      return std::ranges::lexicographical_compare(left, right, {}, ascii_lower, ascii_lower);
+    }
+  };
+  using Names = std::set<std::string_view, LessIgnoringCase>;
+
+  const Image& image_;
+  const TopicRules& rules_;
+  Names taken_;
+};
 
 // Creates one topic; `records` grows by its records when it is not refused.
 class Creation {
@@ -92,7 +145,9 @@ class Creation {
     std::int16_t factor =
         topic_.replication_factor == kDefault ? rules_.config->default_replication_factor : topic_.replication_factor;
     std::vector<std::vector<NodeId>> lists;
-    if (auto refusal = placement_.choose(factor, partitions, lists)) return refusal;
+    if (auto refusal = placement_.choose(factor, partitions, lists)) {
+      return with_cluster_advice(*refusal, static_cast<std::size_t>(factor));
+    }
     for (std::int32_t index = 0; index < partitions; ++index) {
       const std::vector<NodeId>& replicas = lists[static_cast<std::size_t>(index)];
       if (auto refusal = placement_.place(id_, PartitionId{index}, replicas, records_)) return refusal;
@@ -119,7 +174,9 @@ class Creation {
                        fmt::format("Found multiple manual partition assignments for partition {}",
                                    assignment.partition_index)};
       }
-      if (auto refusal = placement_.check_manual(assignment.broker_ids, factor)) return refusal;
+      if (auto refusal = placement_.check_manual(assignment.broker_ids, factor)) {
+        return with_cluster_advice(*refusal, std::set(assignment.broker_ids.begin(), assignment.broker_ids.end()).size());
+      }
       factor = assignment.broker_ids.size();
       std::vector<NodeId>& replicas = assigned[assignment.partition_index];
       for (std::int32_t broker : assignment.broker_ids) replicas.push_back(NodeId{broker});
@@ -135,6 +192,15 @@ class Creation {
     result_.partitions = static_cast<std::int32_t>(assigned.size());
     result_.replication_factor = static_cast<std::int16_t>(*factor);
     return std::nullopt;
+  }
+
+  // Kafka's text comes first and unchanged, because clients search it.
+  Refusal with_cluster_advice(Refusal refusal, std::size_t replicas) const {
+    if (rules_.has_several_brokers || replicas <= std::max<std::size_t>(image_.brokers.size(), 1)) return refusal;
+    refusal.message = fmt::format("{} Cordwood is running as a single node: use one replica, or start a cluster with "
+                                  "`cordwood --brokers {}`.",
+                                  refusal.message.value_or(""), replicas);
+    return refusal;
   }
 
   template <class Record>
@@ -177,6 +243,7 @@ CreateTopicsDecision decide_create_topics(const Image& image, const std::vector<
     }
   }
   Placement placement = rules.placement(image);
+  NamesIgnoringCase names(image, topics, rules);
   std::set<std::string> answered;
   for (const RequestedTopic& topic : topics) {
     if (!answered.insert(topic.name).second) continue;
@@ -187,6 +254,7 @@ CreateTopicsDecision decide_create_topics(const Image& image, const std::vector<
       refusal = Refusal{ErrorCode::POLICY_VIOLATION, "Excessively large number of partitions per request."};
     } else {
       refusal = check_name(image, topic.name, collisions);
+      if (!refusal) refusal = names.check(topic.name);
     }
     if (refusal) {
       CreatedTopic refused;
@@ -196,6 +264,7 @@ CreateTopicsDecision decide_create_topics(const Image& image, const std::vector<
       continue;
     }
     decision.topics.push_back(Creation(image, topic, rules, placement).run(decision.records));
+    if (decision.topics.back().refusal.code == ErrorCode::NONE) names.add(topic.name);
   }
   return decision;
 }

@@ -14,6 +14,7 @@
 #include "broker/metadata/image.h"
 #include "broker/metadata/metadata_record.h"
 #include "broker/metadata/controller/placement.h"
+#include "io/file_system.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/create_topics.h"
 
@@ -39,6 +40,9 @@ struct TopicRules {
   Random* random = nullptr;
   bool has_several_brokers = false;  // then `us` is only a controller, and `directories` is unused
   PartitionGate gate = nullptr;
+  // If set, a name is rejected if it differs from another only in case and a log directory of `config` ignores case.
+  // The directories are read only for such a name.
+  io::FileSystem* files = nullptr;
 
   Placement placement(const Image& image) const {
     return has_several_brokers ? Placement(image, *random) : Placement(image, us, directories);

@@ -124,7 +124,8 @@ TEST_F(TopicDecisions, RefusesAsKafkaDoes) {
        "Replication factor must be larger than 0, or -1 to use the default value."},
       {topic("n", 1, 3), ErrorCode::INVALID_REPLICATION_FACTOR,
        "Unable to replicate the partition 3 time(s): The target replication factor of 3 cannot be reached because only 1 "
-       "broker(s) are registered or some brokers have all their log directories cordoned."},
+       "broker(s) are registered or some brokers have all their log directories cordoned. Cordwood is running as a "
+       "single node: use one replica, or start a cluster with `cordwood --brokers 3`."},
       {topic(""), ErrorCode::INVALID_TOPIC_EXCEPTION, "Topic name is invalid: the empty string is not allowed"},
       {topic("a b"), ErrorCode::INVALID_TOPIC_EXCEPTION,
        "Topic name is invalid: 'a b' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'"},
