@@ -14,7 +14,8 @@ ErrorCode why_not_here(Broker& broker, std::string_view topic, PartitionId parti
                        const metadata::PartitionState& state) {
   bool ours = std::ranges::find(state.replicas, broker.config().node_id) != state.replicas.end();
   if (!ours || !state.leader || broker.partitions().is_loading(topic, partition)) return ErrorCode::NOT_LEADER_OR_FOLLOWER;
-  // Other brokers may tell clients of a new partition while this one is still creating its log.
+  // Clients learn of a new partition from the metadata while its log is still being created.
+  if (!broker.partitions().has_failed(topic, partition)) return ErrorCode::NOT_LEADER_OR_FOLLOWER;
   const auto is_offline = [](const storage::LogDirectory& directory) { return directory.offline.has_value(); };
   if (broker.is_cluster_member() && std::ranges::none_of(broker.logs().directories(), is_offline)) {
     return ErrorCode::NOT_LEADER_OR_FOLLOWER;

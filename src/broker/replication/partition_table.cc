@@ -66,6 +66,7 @@ void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr
         // Its log is still loading, or could not be opened or created.
         const TopicPartition name{old->name, partition_id};
         set_loading(name, false);
+        set_failed(name, false);
         failed_creations_.erase(name);
         remove_log(name);
       }
@@ -179,12 +180,12 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   if (is_new == IsNew::no && !logs_.find(name)) {
     if (const std::optional<std::string> why = why_no_log(state)) {
       logger_.error("{} is not served because its log was not found: {}", name.to_string(), *why);
-      return;
+      return set_failed(name, true);
     }
   }
   auto log = find_or_create_log(topic, id, image, is_new);
+  set_failed(name, !log);
   if (!log) {
-    // Answered as not led by us, like a partition whose directory is offline.
     if (!failed_creations_.emplace(name, is_new).second) return;
     logger_.error("cannot create the log of {}: {}{}", name.to_string(), log.error().message(),
                   storage::is_shortage(log.error()) ? "; retrying every second" : "");
@@ -262,6 +263,20 @@ void PartitionTable::set_loading(const TopicPartition& partition, bool loading) 
     loading_.erase(partition);
   }
   loading_count_.store(loading_.size(), std::memory_order_release);
+}
+
+void PartitionTable::set_failed(const TopicPartition& partition, bool failed) {
+  std::unique_lock lock(mu_);
+  if (failed) {
+    failed_.insert(partition);
+  } else {
+    failed_.erase(partition);
+  }
+}
+
+bool PartitionTable::has_failed(std::string_view topic, PartitionId partition) const {
+  std::shared_lock lock(mu_);
+  return failed_.contains({std::string(topic), partition});
 }
 
 bool PartitionTable::is_loading(std::string_view topic, PartitionId partition) const {

@@ -61,6 +61,9 @@ class PartitionTable {
   std::vector<std::shared_ptr<Partition>> all() const;
   // Whether it is ours and its log is still loading: it answers soon.
   bool is_loading(std::string_view topic, PartitionId partition) const;
+  // Whether it is ours and its log was not found or could not be created. A partition that the table lacks for any
+  // other reason, such as one whose log is being created, says nothing about the disks.
+  bool has_failed(std::string_view topic, PartitionId partition) const;
   std::size_t loading() const { return loading_count_.load(std::memory_order_acquire); }
 
   TrafficTotals traffic() const;
@@ -117,6 +120,7 @@ class PartitionTable {
   void erase_by_id(const Partition& partition);  // with mu_ held
   void remove_log(const TopicPartition& partition);
   void set_loading(const TopicPartition& partition, bool loading);
+  void set_failed(const TopicPartition& partition, bool failed);
   // Gives the logs of every topic whose effective settings changed the new ones.
   void apply_configs(const metadata::Image& before, const metadata::Image& after);
 
@@ -136,6 +140,7 @@ class PartitionTable {
   std::unordered_map<ByName, std::shared_ptr<Partition>, Hash> by_name_;
   std::unordered_map<ById, std::shared_ptr<Partition>, Hash> by_id_;
   std::set<TopicPartition> loading_;  // by mu_
+  std::set<TopicPartition> failed_;   // by mu_
   std::atomic<std::size_t> loading_count_{0};
   TrafficTotals departed_;  // by mu_; of the partitions that have left by_id_
   std::atomic<std::uint64_t> unclean_elections_ = 0;
