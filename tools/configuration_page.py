@@ -90,7 +90,7 @@ class Key:
 def table_rows(file_name: str, pattern: re.Pattern[str]) -> list[re.Match[str]]:
     """Matches every line that is not a comment."""
     rows = []
-    for number, line in enumerate((CONFIGS / file_name).read_text().splitlines(), start=1):
+    for number, line in enumerate((CONFIGS / file_name).read_text("utf-8").splitlines(), start=1):
         if not line or line.startswith("//"):
             continue
         row = pattern.fullmatch(line)
@@ -122,7 +122,7 @@ def read_keys(kind: str) -> dict[str, Key]:
 
 def read_descriptions() -> dict[str, Any]:
     """Reads descriptions.toml."""
-    return tomllib.loads((CONFIGS / "descriptions.toml").read_text())
+    return tomllib.loads((CONFIGS / "descriptions.toml").read_text("utf-8"))
 
 
 def check_descriptions(kind: str, keys: dict[str, Key], sections: Iterable[dict[str, str]]) -> None:

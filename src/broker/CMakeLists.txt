@@ -20,3 +20,16 @@ cordwood_schema(broker_records PREFIX broker/transactions NAMESPACE cordwood::br
 cordwood_library(broker DEPS cordwood_base cordwood_record cordwood_protocol cordwood_storage cordwood_broker_records
                  cordwood_security Boost::json
                  TEST_DEPS cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing)
+
+# The descriptions that DescribeConfigs returns.
+set(documentation ${PROJECT_BINARY_DIR}/generated/broker/configs/key_documentation_table.cc)
+file(GLOB key_tables CONFIGURE_DEPENDS configs/*_table.inc)
+add_custom_command(
+  OUTPUT ${documentation}
+  COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tools/key_documentation.py ${documentation}
+  DEPENDS ${key_tables} ${CMAKE_CURRENT_SOURCE_DIR}/configs/descriptions.toml
+          ${PROJECT_SOURCE_DIR}/tools/key_documentation.py ${PROJECT_SOURCE_DIR}/tools/configuration_page.py
+  COMMENT "Compiling the descriptions of settings"
+  VERBATIM)
+target_sources(cordwood_broker PRIVATE ${documentation})
+set_source_files_properties(${documentation} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

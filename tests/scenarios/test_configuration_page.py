@@ -7,7 +7,7 @@ import pytest
 import wire
 
 BROKER_KEYS = configuration_page.read_keys("broker")
-TOPIC, BROKER = 2, 4  # resource types
+TOPIC, BROKER, CLIENT_METRICS, GROUP = 2, 4, 16, 32  # resource types
 
 
 def test_the_page_is_up_to_date():
@@ -103,3 +103,17 @@ def test_the_ranges_of_topic_settings_are_those_that_the_broker_enforces(broker)
             errors = [alter(connection, TOPIC, "orders", key.name, str(value), validate_only=True) for value in values]
             assert [error is None for error in errors] == [False, True, True, False], (key.name, errors)
     assert "| `segment.bytes` | int, 1 MiB to 2 GiB − 1 |" in configuration_page.PAGE.read_text()
+
+
+@pytest.mark.parametrize(("resource_type", "name"), [(BROKER, "1"), (TOPIC, "t"), (GROUP, "g"), (CLIENT_METRICS, "m")])
+def test_describe_configs_documents_every_key_in_plain_text(resource_type, name, start_broker):
+    with wire.Connection(start_broker().port) as connection:
+        wire.create_topic(connection, "t")
+        resources = [{"resource_type": resource_type, "resource_name": name, "configuration_keys": None}]
+
+        def texts(is_wanted):
+            response = connection.call("DescribeConfigs", 4, resources=resources, include_documentation=is_wanted)
+            return {entry["name"]: entry["documentation"] for entry in wire.only(response, "results")["configs"]}
+
+        assert set(texts(False).values()) == {None}
+        assert [key for key, text in texts(True).items() if not text or re.search(r"`|\]\(", text)] == []

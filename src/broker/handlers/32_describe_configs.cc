@@ -3,7 +3,7 @@
 // Answers for topics, this broker, the cluster-wide defaults (broker ""), its loggers, groups and client metrics. As Kafka
 // 4.4.0: an unknown topic is 3 with an empty text; a good answer has an empty text too; groups and subscriptions of any
 // name have their defaults; a list of keys without names means all of them, and unknown names give no entry.
-// Documentation texts are Kafka's own prose and not repeated: a client that asks for them gets null.
+// The documentation of a key is Cordwood's own text.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -13,6 +13,7 @@
 #include "broker/broker.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/group_configs.h"
+#include "broker/configs/hints/key_documentation.h"
 #include "broker/configs/loggers.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/handlers/api_table.h"
@@ -204,6 +205,9 @@ void handle_describe_configs(Broker& broker, Exchange exchange) {
     for (const ConfigEntry& entry : described.entries) {
       if (is_wanted(resource, entry.name)) {
         result.configs.push_back(shown(entry, request.include_synonyms));
+        if (request.include_documentation) {
+          result.configs.back().documentation = configs::documentation_of(resource.resource_type, entry.name);
+        }
       } else {
         omitted_bytes += entry.name.size() + (entry.value ? entry.value->size() : 0);
       }
