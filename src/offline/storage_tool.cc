@@ -13,6 +13,7 @@
 #include "broker/configs/config_providers.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/log/snapshot.h"
+#include "broker/preflight/directory_names.h"
 #include "command/argparse.h"
 #include "offline/dump/java_text.h"
 #include "datadir/rendering.h"
@@ -155,6 +156,7 @@ Result<int> feature_dependencies(const cli::Options& options, cli::Session& sess
 
 struct StorageConfig {
   std::map<std::string, std::string> all;
+  std::map<std::string, std::string> origins;
   std::vector<std::string> log_dirs;
   std::string metadata_dir;
   std::int32_t node_id = 0;
@@ -192,6 +194,7 @@ Result<StorageConfig> read_storage_config(const cli::Options& options, cli::Sess
   // The broker reads the file with the same function, so both find the same directories.
   std::vector<broker::Setting> settings = TRY(broker::read_settings(as_text(*bytes), path));
   for (const broker::Setting& setting : settings) config.all[setting.key] = trim_blanks(setting.value);
+  for (const broker::Setting& setting : settings) config.origins[setting.key] = setting.origin;
   // Only the placeholders of the settings that this tool uses must be resolvable.
   std::erase_if(settings, [](const broker::Setting& setting) {
     const std::string& key = setting.key;
@@ -460,10 +463,20 @@ Result<void> write_directory(const StorageConfig& config, const FormatPlan& plan
   return storage::write_meta_properties(session.files, directory, meta, session.clock.now());
 }
 
+Result<void> check_names_to_format(const StorageConfig& config, io::FileSystem& files) {
+  for (const char* key : {config.value("log.dirs").empty() ? "log.dir" : "log.dirs", "metadata.log.dir"}) {
+    for (const std::string& directory : config.items(key)) {
+      TRY(broker::preflight::check_new_directory_name(files, directory, key, config.origins.at(key)));
+    }
+  }
+  return {};
+}
+
 Result<int> storage_format(const cli::Options& options, cli::Session& session) {
   const StorageConfig config = TRY(read_storage_config(options, session));
   const std::string cluster_id = options.values("cluster-id").back();
   const FormatPlan plan = TRY(plan_format(options, config, session));
+  TRY(check_names_to_format(config, session.files));
   std::vector<std::string> to_do;
   for (const std::string& directory : sorted_directories(config)) {
     const auto meta = storage::read_meta_properties(session.files, directory);
