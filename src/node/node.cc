@@ -160,6 +160,7 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
 }
 
 Result<void> Node::listen() {
+  if (before_serving_) TRY(before_serving_(*broker_));
   follow_connection_limits(*broker_, server_);
   server_.add_metrics(broker_->metrics_registry());
   TRY(server_.start());

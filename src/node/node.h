@@ -4,8 +4,10 @@
 // Threads: one makes, starts and stops it; broker() may be used from all while it runs.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/executor.h"
@@ -47,6 +49,11 @@ class Node {
   const HttpEndpoint* http() const { return http_.get(); }
   // For the metrics of a cluster member. Call it before start().
   void set_controller_location(ControllerLocation location) { controller_location_ = location; }
+
+  // Makes start() call `step` once the broker is ready, but before it serves a client or passes a health check. If
+  // `step` fails, so does start(). Call it before start().
+  using StartStep = std::function<Result<void>(broker::Broker&)>;
+  void run_before_serving(StartStep step) { before_serving_ = std::move(step); }
 
   // Opens the directories, and serves clients when it returns. Once. Errors: those of Broker::start and net::Server::start;
   // then nothing runs. A cluster member returns once the controller has unfenced it, or with the reason why it cannot join.
@@ -97,6 +104,7 @@ class Node {
   BrokerSink sink_;
   net::Server server_;
   bool is_listening_ = false;
+  StartStep before_serving_;
   std::unique_ptr<net::SocketNetwork> network_;  // of a cluster member, unless StartOptions names one
   std::unique_ptr<broker::Broker> broker_;
   std::unique_ptr<StorageMonitor> storage_;

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "broker/broker.h"
 #include "broker/config.h"
+#include "broker/preflight/directory_names.h"
 #include "node/cluster/cluster_layout.h"
 #include "node/http/http_settings.h"
 #include "node/node.h"
@@ -46,9 +47,14 @@ class BrokerRun {
 
   Result<int> run(BrokerSettings settings) {
     TRY(bind(std::move(settings)));
+    TRY(broker::preflight::check_new_directory_names(process_.disk(), node_->config()));
     TRY(reject_backup_directories(process_.disk(), node_->config()));
     TRY(node::reject_cluster_directories(process_.disk(), node_->config()));
     TRY(check_data_directories(node_->config()));
+    node_->run_before_serving([this](broker::Broker& broker) -> Result<void> {
+      TRY(create_startup_topics(broker, process_.command().topics));
+      return wait_for_startup_topics(broker, process_.command().topics, process_.start_options().stop_requested);
+    });
     if (auto started = node_->start(process_.start_options()); !started) {
       if (const std::optional<int> code = process_.exit_code_if_interrupted(started.error())) return *code;
       return explain_start_error(started.error());
@@ -58,7 +64,6 @@ class BrokerRun {
       logger_.error("{}; the broker exits", why);
       process_.halt();
     });
-    TRY(create_startup_topics(node_->broker(), process_.command().topics));
     warn_about_replication_factors(node_->broker());
 
     const std::string token_file = node_->http() == nullptr ? "" : process_.publish_generated_token(node_->config());

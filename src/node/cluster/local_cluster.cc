@@ -90,8 +90,10 @@ Result<void> LocalCluster::for_all_members(const std::function<void(LocalMember&
   Result<void> first_failure;
   for (std::size_t i = 0; i < outcomes.size(); ++i) {
     const Result<void> outcome = outcomes[i].get();
-    if (outcome || !first_failure) continue;
+    if (outcome) continue;
     const Error& error = outcome.error();
+    // A start that was only abandoned must not hide the one that failed.
+    if (!first_failure && (first_failure.error().code != Errc::closed || error.code == Errc::closed)) continue;
     first_failure = Error{error.code, fmt::format("broker {}: {}", i + 1, error.what), error.sys_errno};
   }
   return first_failure;

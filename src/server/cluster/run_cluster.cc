@@ -4,36 +4,36 @@
 #include <string>
 #include <utility>
 
+#include "broker/preflight/directory_names.h"
 #include "node/cluster/local_cluster.h"
 #include "server/cluster/cluster_inspectors.h"
 #include "server/cluster/control_service.h"
+#include "server/cluster/topic_barrier.h"
 #include "server/lifecycle/ready_line.h"
 #include "server/lifecycle/start_errors.h"
-#include "server/lifecycle/startup_topics.h"
 
 namespace cordwood::server {
 namespace {
 
 Result<std::unique_ptr<node::LocalCluster>> bind_cluster(ProcessRun& process, const broker::Config& config,
                                                          ClusterInspectors& inspectors) {
-  node::LocalCluster::Options options{
-      .brokers = process.command().brokers.value_or(1),
-      .start = process.start_options(),
-      .hooks = {.before_start = [&inspectors](node::Node& node) { inspectors.attach(node); },
-                .after_stop = [&inspectors](const broker::Config& member) { inspectors.serve_stopped(member); }},
-      .inspector_url = [&inspectors](NodeId id) { return inspectors.url_of(id); }};
+  node::LocalCluster::Options options{.brokers = process.command().brokers.value_or(1),
+                                      .start = process.start_options(),
+                                      .inspector_url = [&inspectors](NodeId id) { return inspectors.url_of(id); }};
+  const auto barrier =
+      std::make_shared<TopicBarrier>(options.brokers, process.command().topics, options.start.stop_requested);
+  options.hooks.before_start = [&inspectors, barrier](node::Node& node) {
+    inspectors.attach(node);
+    node.run_before_serving([barrier](broker::Broker& broker) { return barrier->pass(broker); });
+  };
+  options.hooks.after_stop = [&inspectors, barrier](const broker::Config& member) {
+    barrier->abandon();
+    inspectors.serve_stopped(member);
+  };
   auto cluster = node::LocalCluster::bind(process.environment(config), config, std::move(options));
   if (cluster) return cluster;
   const Error& error = cluster.error();
   return error.what.starts_with("cannot listen") ? explain_listener_error(error) : explain_directory_error(error);
-}
-
-Result<void> create_cluster_topics(const node::LocalCluster& cluster, const RunBroker& command) {
-  Result<void> created;
-  cluster.use_if_running(NodeId{1},
-                         [&](broker::Broker& broker) { created = create_startup_topics(broker, command.topics); });
-  cluster.wait_for_metadata();
-  return created;
 }
 
 Result<int> serve_cluster(ProcessRun& process, const broker::Config& config, node::LocalCluster& cluster) {
@@ -41,7 +41,6 @@ Result<int> serve_cluster(ProcessRun& process, const broker::Config& config, nod
     if (const std::optional<int> code = process.exit_code_if_interrupted(started.error())) return *code;
     return explain_directory_error(started.error());
   }
-  TRY(create_cluster_topics(cluster, process.command()));
   std::unique_ptr<node::HttpEndpoint> control;
   if (process.command().ephemeral) control = TRY(serve_cluster_control(cluster, process.environment(config)));
 
@@ -60,6 +59,7 @@ Result<int> serve_cluster(ProcessRun& process, const broker::Config& config, nod
 
 Result<int> run_cluster(ProcessRun& process, const BrokerSettings& settings) {
   const broker::Config& config = settings.config;
+  TRY(broker::preflight::check_new_directory_names(process.disk(), config));
   TRY(reject_backup_directories(process.disk(), config));
   TRY(check_data_directories(config));
   ClusterInspectors inspectors(process, settings);

@@ -2,10 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <chrono>
+#include <cstddef>
 #include <future>
 #include <memory>
+#include <set>
+#include <string>
 #include <utility>
 
+#include "base/mutex.h"
 #include "broker/metadata/controller_channel.h"
 #include "broker/topic_creation.h"
 
@@ -78,6 +83,35 @@ Result<void> create_startup_topic_in_cluster(broker::Broker& broker, const Start
   return {};
 }
 
+// The topics that a cluster member has not acted on yet. Thread safety: safe for all threads.
+class MissingTopics {
+ public:
+  explicit MissingTopics(const std::vector<StartupTopic>& topics) {
+    for (const StartupTopic& topic : topics) names_.insert(topic.name);
+  }
+
+  void remove_those_in(const Image& image) {
+    const MutexLock lock(mu_);
+    std::erase_if(names_, [&](const std::string& name) { return image.topics.contains(name); });
+    changed_.notify_all();
+  }
+
+  // Waits until none is missing or `timeout` has passed, and returns how many are.
+  std::size_t wait(std::chrono::milliseconds timeout) {
+    const MutexLock lock(mu_);
+    changed_.wait_for(mu_, timeout, [this] {
+      mu_.assert_held();
+      return names_.empty();
+    });
+    return names_.size();
+  }
+
+ private:
+  Mutex mu_;
+  ConditionVariable changed_;
+  std::set<std::string> names_ GUARDED_BY(mu_);
+};
+
 }  // namespace
 
 Result<void> create_startup_topics(broker::Broker& broker, const std::vector<StartupTopic>& topics) {
@@ -87,6 +121,34 @@ Result<void> create_startup_topics(broker::Broker& broker, const std::vector<Sta
     if (const Result<void> created = create(broker, topic); !created) {
       return Error{created.error().code,
                    fmt::format("cannot create the topic of --topic {}: {}", topic.name, created.error().message())};
+    }
+  }
+  return {};
+}
+
+Result<void> wait_for_startup_topics(broker::Broker& broker, const std::vector<StartupTopic>& topics,
+                                     const std::function<bool()>& stop_requested) {
+  constexpr std::chrono::milliseconds kPollInterval{50};
+  constexpr DurationMs kMaxTimeWithoutProgress{300'000};
+  if (topics.empty() || !broker.is_cluster_member()) return {};
+  const auto missing = std::make_shared<MissingTopics>(topics);
+  // The broker's own listener was added earlier, so it has created the partitions of an image when this one runs.
+  broker.metadata_source().add_listener(
+      [missing](const Image& /*before*/, const auto& after) { missing->remove_those_in(*after); });
+  broker.metadata_source().run_between_changes([missing](const Image& image) { missing->remove_those_in(image); });
+
+  std::size_t last_count = topics.size();
+  MonotonicNs last_progress = broker.clock().monotonic();
+  while (const std::size_t count = missing->wait(kPollInterval)) {
+    if (stop_requested())
+      return Error{Errc::closed, "the start was abandoned before the topics of --topic were served"};
+    const MonotonicNs now = broker.clock().monotonic();
+    if (std::exchange(last_count, count) != count) last_progress = now;
+    if (now - last_progress > to_ns(kMaxTimeWithoutProgress)) {
+      return Error{Errc::invalid,
+                   fmt::format("{} of the topics of --topic did not appear in this broker's metadata; check that the "
+                               "controller is reachable and that nobody deleted them",
+                               count)};
     }
   }
   return {};
