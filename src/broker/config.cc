@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <set>
 #include <utility>
 
@@ -13,6 +14,7 @@
 #include "broker/configs/consumer_group_settings.h"
 #include "broker/configs/groups/share_group_settings.h"
 #include "broker/configs/groups/streams_group_settings.h"
+#include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/placeholders.h"
 #include "broker/configs/security/security_settings.h"
@@ -35,14 +37,17 @@ Result<void> check_names(const std::vector<Setting>& settings, Logger& logger) {
     // check_security_settings() checks the keys of listeners.
     if (setting.key.starts_with("config.providers") || setting.key.starts_with("listener.name.")) continue;
     std::string place = setting.origin.empty() ? "" : " in " + setting.origin;
+    std::string hint;
     if (key == nullptr && !configs::has_free_name(setting.key)) {
-      if (const BrokerKey* near = configs::nearest_broker_key(setting.key)) {
-        return Error{Errc::invalid, fmt::format("unknown key '{}'{}; did you mean '{}'?", setting.key, place, near->name)};
+      const std::string value = setting.substitutions.empty() ? setting.value : "";
+      if (const auto suggestion = configs::suggest_broker_key(setting.key, value)) hint = "; " + suggestion->question();
+      if (configs::nearest_broker_key(setting.key) != nullptr) {
+        return Error{Errc::invalid, fmt::format("unknown key '{}'{}{}", setting.key, place, hint)};
       }
     }
     if (!told.insert(setting.key).second) continue;
     if (key == nullptr) {
-      logger.warn("unknown key '{}'{} is ignored", setting.key, place);
+      logger.warn("unknown key '{}'{} is ignored{}", setting.key, place, hint);
     } else {
       logger.warn("key '{}'{} has no effect in Cordwood", setting.key, place);
     }
@@ -70,6 +75,21 @@ std::vector<Setting> without_spilled_secrets(const std::vector<Setting>& setting
   return kept;
 }
 
+std::vector<Setting> with_segment_ms_renamed(std::vector<Setting> settings, Logger& logger) {
+  constexpr std::string_view kKafkaKey = "log.roll.ms";
+  const auto last = std::ranges::find(settings.rbegin(), settings.rend(), configs::kSegmentMsAlias, &Setting::key);
+  if (last == settings.rend()) return settings;
+  const std::string place = last->origin.empty() ? "" : " in " + last->origin;
+  if (std::ranges::count(settings, kKafkaKey, &Setting::key) > 0) {
+    logger.warn("key '{}'{} is ignored, because Kafka's key '{}' is set", last->key, place, kKafkaKey);
+  } else {
+    logger.warn("key '{}'{} is used as '{}'; rename it, because Kafka knows only that name", last->key, place, kKafkaKey);
+    last->key = kKafkaKey;
+  }
+  std::erase_if(settings, [](const Setting& setting) { return setting.key == configs::kSegmentMsAlias; });
+  return settings;
+}
+
 // node.id and broker.id are one setting with two names.
 Result<void> join_node_id_and_broker_id(Given& given) {
   auto node = given.find("node.id");
@@ -84,6 +104,19 @@ Result<void> join_node_id_and_broker_id(Given& given) {
   return {};
 }
 
+// Kafka calls a number that is too large for its type "not a number".
+std::string maximum_if_exceeded(const BrokerKey& key, std::string_view text) {
+  using enum configs::ConfigType;
+  text = configs::trim(text);
+  if (key.type != int16 && key.type != int32 && key.type != int64) return "";
+  if (text.empty() || text.find_first_not_of("0123456789") != std::string_view::npos) return "";
+  if (configs::read_config_value({.name = key.name, .type = key.type}, text)) return "";
+  std::int64_t maximum = key.type == int16 ? INT16_MAX : key.type == int32 ? INT32_MAX : INT64_MAX;
+  const bool has_upper_bound = key.rule.rule == configs::Rule::between || key.rule.rule == configs::Rule::between_or;
+  if (has_upper_bound && key.rule.high < static_cast<double>(maximum)) maximum = static_cast<std::int64_t>(key.rule.high);
+  return fmt::format(" (the maximum is {})", maximum);
+}
+
 Result<void> check_values(const Given& given) {
   for (const BrokerKey& key : configs::broker_keys()) {
     auto at = given.find(std::string(key.name));
@@ -93,7 +126,9 @@ Result<void> check_values(const Given& given) {
         (key.effect == Effect::ignored || (configs::needs_secured_listener(key) && !configs::has_secured_listener(given)))) {
       continue;
     }
-    TRY(configs::read_config_value(key, at->second));
+    if (const auto value = configs::read_config_value(key, at->second); !value) {
+      return Error{value.error().code, value.error().what + maximum_if_exceeded(key, at->second)};
+    }
   }
   return {};
 }
@@ -162,12 +197,6 @@ Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger)
     if (!directory.starts_with('~')) continue;
     logger.warn("log directory {}: '~' is not expanded to the home directory; use an absolute path", directory);
   }
-  for (const char* key : {"log.dirs", "log.dir", "metadata.log.dir"}) {
-    const auto value = value_of(config.given, key);
-    if (!value || !(value->text.starts_with('"') || value->text.starts_with('\''))) continue;
-    logger.warn("{}={}: properties files do not use quotes, so they become part of the directory name; remove them", key,
-                value->text);
-  }
   TRY(configs::read_listeners(config.given, config));
   TRY(configs::finish_cluster_config(config, logger));
   TRY(configs::check_security_settings(config, logger));
@@ -205,7 +234,7 @@ Result<std::vector<Setting>> read_settings(std::string_view text, std::string_vi
 }
 
 Result<Config> Config::from_settings(const std::vector<Setting>& written, Logger& logger) {
-  const std::vector<Setting> settings = without_spilled_secrets(written, logger);
+  const std::vector<Setting> settings = with_segment_ms_renamed(without_spilled_secrets(written, logger), logger);
   TRY(check_names(settings, logger));
   configs::RedactingLogger redacting(settings, logger);
   Result<Config> config = make_config(settings, redacting);

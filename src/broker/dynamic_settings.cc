@@ -10,8 +10,10 @@
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/config_value.h"
+#include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/security/security_settings.h"
+#include "broker/configs/setting_messages.h"
 #include "broker/configs/topic_config_keys.h"
 #include "broker/security/listener_settings.h"
 #include "storage/text_number.h"
@@ -82,6 +84,13 @@ std::optional<std::string_view> reason_for_no_effect(const Config& config, const
     return "Cordwood reads it only from server.properties; set it there and restart";
   }
   return "Cordwood does not implement it";
+}
+
+std::optional<std::string> misspelling_hint(const std::string& name, const std::string& value) {
+  if (configs::find_broker_key(name) != nullptr || configs::has_free_name(name)) return std::nullopt;
+  const auto suggestion = configs::suggest_broker_key(name, value, configs::SettingTime::while_running);
+  if (!suggestion) return std::nullopt;
+  return "the key is unknown; " + suggestion->question();
 }
 
 // With eligible leader replicas, the controller stores a cluster-wide value when the cluster is created. It takes
@@ -174,7 +183,10 @@ std::vector<std::string> dynamic_setting_warnings(const Config& config, const me
       const auto old = old_values.find(name);
       if (old != old_values.end() && old->second == value && reason_for_no_effect(config, before, name)) continue;
       const std::string scope = resource.name.empty() ? "all brokers" : "broker " + resource.name;
-      warnings.push_back(fmt::format("dynamic setting '{}' of {} has no effect: {}", name, scope, *reason));
+      constexpr std::size_t kMaxHints = 100;  // each one searches all keys
+      const auto hint = warnings.size() < kMaxHints ? misspelling_hint(name, value) : std::nullopt;
+      warnings.push_back(fmt::format("dynamic setting '{}' of {} has no effect: {}", name, scope,
+                                     hint.value_or(std::string(*reason))));
     }
   }
   if (auto warning = overridden_min_isr_warning(config, before, after)) warnings.push_back(*std::move(warning));

@@ -1,11 +1,14 @@
 """Common mistakes in starting a broker get a message with the cause and the remedy."""
 
+import json
 import subprocess
 import sys
+import urllib.request
 
 import harness
 import probes
 import pytest
+import wire
 from broker_process import TIMEOUT, BrokerProcess, environment
 
 QUIET = ["--port", "0", "--log-format", "json", "--override", "cordwood.inspector.listener="]
@@ -122,3 +125,61 @@ def test_a_partition_of_an_absent_directory_is_reported_once(tmp_path):
 def test_an_empty_value_is_called_empty(value, cordwood):
     done = cordwood(check=False, env=environment(KAFKA_NUM_PARTITIONS=value))
     assert "Invalid empty value for configuration num.partitions" in done.stderr
+
+
+@pytest.mark.parametrize(
+    ("line", "flags"),
+    [
+        ("log.dirs=data  # the fast disk", []),
+        ('log.dir="data"', []),
+        ("metadata.log.dir=meta ; ssd", []),
+        ("log.dirs=data # fast", ["--brokers", "2"]),
+    ],
+)
+def test_a_comment_or_quotes_do_not_start_a_new_cluster(line, flags, tmp_path, cordwood):
+    (tmp_path / "server.properties").write_text(f"node.id=1\n{line}\n")
+    done = cordwood("server.properties", *QUIET, *flags, check=False, env=environment())
+    assert done.returncode == 1
+    assert f"{line.split('=')[0]} in server.properties line 2 names a new directory with" in done.stderr
+    assert [path.name for path in tmp_path.iterdir()] == ["server.properties"]
+
+
+def test_variables_flags_and_the_format_command_reject_such_a_name_too(tmp_path, cordwood):
+    assert "in KAFKA_LOG_DIRS names" in cordwood(*QUIET, check=False, env=environment(KAFKA_LOG_DIRS='"data"')).stderr
+    assert "in --data-dir names" in cordwood(*QUIET, "--data-dir", "'data'", check=False, env=environment()).stderr
+    (tmp_path / "s.properties").write_text("node.id=1\nprocess.roles=broker\nlog.dirs=data # fast\n")
+    done = cordwood("storage", "format", "-c", "s.properties", "-t", "5L6g3nShT-eMCtK--X86sw", check=False)
+    assert done.returncode == 1
+    assert "log.dirs in s.properties line 3 names" in done.stderr
+    assert [path.name for path in tmp_path.iterdir()] == ["s.properties"]
+
+
+def test_an_existing_directory_with_such_a_name_keeps_working(tmp_path):
+    log_of_start(tmp_path, "--data-dir", "data", "--topic", "orders")
+    (tmp_path / "data").rename(tmp_path / "data # fast")
+    with BrokerProcess(tmp_path, *QUIET, "--data-dir", "data # fast") as broker:
+        assert broker.tool("topics", "--list") == "orders\n"
+
+
+def test_three_replicas_on_a_single_node_lead_to_a_cluster(broker, cordwood):
+    for replicas in (["--replication-factor", "3"], ["--replica-assignment", "1:2:3"]):
+        done = cordwood(
+            "topics", "--bootstrap-server", broker.address(), "--create", "--topic", "t", *replicas, check=False
+        )
+        assert "--brokers 3" in done.stdout + done.stderr
+
+
+def test_the_inspector_names_the_source_of_a_setting(tmp_path):
+    flags = ["--ephemeral", "--topic", "t", "--override", "log.segment.ms=60000"]
+    with BrokerProcess(tmp_path, *flags, env={"KAFKA_LOG_RETENTION_HOURS": "5"}) as broker:
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        with opener.open(broker.ready["inspector_url"] + "api/v1/topics/t") as page:
+            sources = {setting["name"]: setting["source"] for setting in json.load(page)["settings"]}
+        broker.stop()
+    assert (sources["retention.ms"], sources["segment.ms"]) == ("KAFKA_LOG_RETENTION_HOURS", "--override")
+
+
+def test_a_misspelled_dynamic_setting_gets_a_hint_in_the_right_unit(broker):
+    with wire.Connection(broker.port) as connection:
+        assert wire.alter_configs(connection, 4, "", {"log.retention.days": 30})[0] == 0
+    assert "did you mean 'log.retention.ms=2592000000'?" in broker.output()

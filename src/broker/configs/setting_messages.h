@@ -11,7 +11,8 @@
 
 namespace cordwood::broker::configs {
 
-// Returns the known key that `name` is probably a misspelling of, or null.
+// Returns the known key that `name` is probably a misspelling of, or null. Its unit may differ from the one that
+// `name` has, so take the hint for a user from hints/key_suggestion.h.
 const BrokerKey* nearest_broker_key(std::string_view name);
 
 // Whether `key` has the prefix of a listener or a plug-in, below which any name is allowed.

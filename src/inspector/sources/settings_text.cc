@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "broker/configs/topic_configs.h"
+#include "io/file_system.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -46,6 +47,14 @@ constexpr std::array kWords{
     SettingWords{"unclean.leader.election.enable", "Whether an out-of-sync replica may become leader, which can lose records."},
 };
 
+// Returns the name of the file, the variable or the flag that set `key`.
+std::string startup_source(const broker::Config& config, const std::string& key) {
+  const auto origin = config.origins.find(key);
+  if (origin == config.origins.end()) return source_words(ConfigSource::static_broker);
+  const std::string_view place = origin->second;
+  return std::string(io::file_name(place.substr(0, place.rfind(" line "))));
+}
+
 }  // namespace
 
 const char* source_words(ConfigSource source) {
@@ -53,7 +62,7 @@ const char* source_words(ConfigSource source) {
     case ConfigSource::dynamic_topic: return "topic";
     case ConfigSource::dynamic_broker: return "dynamic broker";
     case ConfigSource::dynamic_default_broker: return "dynamic default broker";
-    case ConfigSource::static_broker: return "server.properties";
+    case ConfigSource::static_broker: return "broker setting";
     default: return "default";
   }
 }
@@ -79,7 +88,8 @@ std::vector<api::Setting> settings_of(const broker::Config& config, const broker
     api::Setting& setting = settings.emplace_back();
     setting.name = entry.name;
     setting.value = entry.value.value_or("");
-    setting.source = source_words(origin.source);
+    setting.source = origin.source == ConfigSource::static_broker ? startup_source(config, origin.given_as)
+                                                                  : source_words(origin.source);
     setting.says = words->says;
     if (!origin.given_as.empty() && origin.given_as != entry.name) setting.given_as = origin.given_as;
   }

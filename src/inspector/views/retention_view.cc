@@ -251,6 +251,7 @@ Result<api::Retention> view_retention(const PartitionAt& at, const api::Retentio
       shown.source = "what if";
     } else if (known != at.settings.end()) {
       shown.given_as = known->given_as;
+      if (source == storage::SettingSource::static_broker) shown.source = known->source;
     }
     return shown;
   };

@@ -79,7 +79,7 @@ void drop_overridden_variables(const RunBroker& command, const Variables& variab
       {"log.dirs", "log.dir"},
       {"node.id", "broker.id"},
       {"log.retention.ms", "log.retention.minutes", "log.retention.hours"},
-      {"log.roll.ms", "log.roll.hours"},
+      {"log.roll.ms", "log.roll.hours", "log.segment.ms"},
       {"log.roll.jitter.ms", "log.roll.jitter.hours"}};
   for (const auto& keys : synonyms) {
     if (std::ranges::any_of(keys, is_overridden)) std::ranges::for_each(keys, drop);

@@ -9,6 +9,7 @@
 
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
+#include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
 #include "server/settings/secret_files.h"
@@ -44,7 +45,8 @@ std::string on_one_line(std::string_view key, std::string value) {
 }
 
 bool is_broker_key(std::string_view key) {
-  return broker::configs::find_broker_key(key) != nullptr || broker::configs::has_free_name(key);
+  return broker::configs::find_broker_key(key) != nullptr || broker::configs::has_free_name(key) ||
+         key == broker::configs::kSegmentMsAlias;
 }
 
 // An application's variables can have the names of broker settings, and values that do not suit a broker:
@@ -81,8 +83,9 @@ Result<std::vector<broker::Setting>> settings_from_variables(const Variables& va
     }
     const std::string key = key_of_variable(name);
     if (!is_broker_key(key)) {
-      if (const broker::configs::BrokerKey* near = broker::configs::nearest_broker_key(key)) {
-        logger.warn("{} is not a broker setting and is ignored; did you mean {}?", name, variable_of_key(near->name));
+      if (const auto near = broker::configs::suggest_broker_key(key, value)) {
+        logger.warn("{} is not a broker setting and is ignored; {}", name,
+                    near->question(variable_of_key(near->key), ""));
       } else {
         ignored.push_back(name);
       }

@@ -21,8 +21,13 @@ std::optional<TimestampMs> expiry(TimestampMs timestamp, DurationMs retention) {
   return TimestampMs{at + 1};
 }
 
+// A broker may have started with a variable or a flag instead of a file.
+const char* source_in_sentence(SettingSource source) {
+  return source == SettingSource::static_broker ? "broker setting" : to_string(source);
+}
+
 std::string setting(std::string_view name, std::int64_t value, SettingSource source) {
-  return fmt::format("{}={} ({})", name, value, to_string(source));
+  return fmt::format("{}={} ({})", name, value, source_in_sentence(source));
 }
 
 const char* unit_name(TimestampUnit unit) {
@@ -243,7 +248,7 @@ std::string describe_with(const RetentionVerdict& verdict, std::string_view dele
       return fmt::format("{} is kept: neither {} nor {} sets a limit", what, by_time, by_size);
     case RetentionHold::policy:
       return fmt::format("{} is kept: cleanup.policy ({}) does not include delete", what,
-                         to_string(limits.cleanup_policy_source));
+                         source_in_sentence(limits.cleanup_policy_source));
     case RetentionHold::above_high_watermark:
       return fmt::format(
           "{} is kept although the {} rule would delete it: the high watermark {} has not reached its end", what,

@@ -174,7 +174,7 @@ TEST(RetentionRule, IsToldInOneSentence) {
       "2023-11-14T22:15:10.001Z; the size limit deletes it once it has rolled and 150 more bytes have been written");
   EXPECT_EQ(
       told({limits(1000, -1, false), {5000, 0}, two}),
-      "segment 0 (offsets 0 to 9, 100 bytes) is kept: cleanup.policy (server.properties) does not include delete");
+      "segment 0 (offsets 0 to 9, 100 bytes) is kept: cleanup.policy (broker setting) does not include delete");
   EXPECT_EQ(told({limits(1000, -1), {5000, 0}, two, 0, 9}),
             "segment 0 (offsets 0 to 9, 100 bytes) is kept although the time rule would delete it: the high watermark "
             "9 has not reached its end");

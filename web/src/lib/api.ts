@@ -453,7 +453,7 @@ export interface Setting {
   name: string;
   /** the value in effect */
   value: string;
-  /** "topic", "dynamic broker", "dynamic default broker", "server.properties", "default", or "what if" for a value from the request */
+  /** "topic", "dynamic broker", "dynamic default broker", "default", "what if" for a value from the request, or the file, variable or flag that the broker started with, such as "server.properties" */
   source: string;
   /** what the setting does */
   says: string;

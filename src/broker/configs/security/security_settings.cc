@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/text/strings.h"
+#include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/setting_messages.h"
 #include "broker/security/listener_settings.h"
@@ -111,10 +112,10 @@ Result<void> reject_misspelled_key(const ListenerAddress& listener, std::string_
   if (!is_secured(listener)) return {};
   const std::string_view base = name.substr(prefix_of(listener).size());
   for (const std::string_view tail : {base, without_first_word(base)}) {
-    const BrokerKey* near = nearest_broker_key(tail);
-    if (near == nullptr) continue;
-    return Error{Errc::invalid, fmt::format("unknown key '{}' (did you mean '{}{}'?)", name,
-                                            name.substr(0, name.size() - tail.size()), near->name)};
+    const auto near = nearest_broker_key(tail) == nullptr ? std::nullopt : suggest_broker_key(tail, "");
+    if (!near) continue;
+    const std::string spelling = fmt::format("{}{}", name.substr(0, name.size() - tail.size()), near->key);
+    return Error{Errc::invalid, fmt::format("unknown key '{}' ({})", name, near->question(spelling, "'"))};
   }
   return {};
 }
