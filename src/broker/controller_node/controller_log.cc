@@ -14,6 +14,7 @@
 #include "broker/metadata/log/start_reserve.h"
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::broker::controller_node {
 namespace {
@@ -180,9 +181,9 @@ Result<std::shared_ptr<io::File>> ControllerLog::open_snapshot(metadata::Snapsho
   return environment_.fs->open(io::join(partition().directory(), metadata::snapshot_file_name(id)), io::OpenMode::read);
 }
 
-// A full disk is harmless as long as no batch of the operation has reached the log.
+// A lack of space or descriptors is harmless as long as no batch of the operation has reached the log.
 Error ControllerLog::append_failed(const Error& why) {
-  return why.code == Errc::no_space && log_->end() == newest_->next_offset ? why : fail(why);
+  return storage::is_shortage(why) && log_->end() == newest_->next_offset ? why : fail(why);
 }
 
 Error ControllerLog::fail(const Error& why) {

@@ -1,4 +1,5 @@
 #include "storage/cleaner/log_cleaner.h"
+#include "storage/segment/open_files.h"
 
 #include <fmt/format.h>
 
@@ -432,7 +433,7 @@ void LogCleaner::finish_fault(const Candidate& candidate, const Error& error, bo
     if (replaced && *replaced) return;
   }
   const TopicPartition& partition = candidate.managed.log->partition();
-  if (error.code == Errc::io) {
+  if (error.code == Errc::io && !is_out_of_descriptors(error)) {
     owner_.directory_failed(candidate.managed.directory, error);
     return;
   }

@@ -53,9 +53,12 @@ Result<void> CheckpointingTruncator::run_as_follower(const TopicPartition& parti
   cleaner_.resume(partition);
   if (!truncated || !directory) return truncated;
   // After an unclean election, the old high watermark would cover records that are not committed yet.
-  return checkpoints_.write(*directory, log->high_watermark() < high_watermark
-                                            ? CheckpointFiles::all
-                                            : CheckpointFiles::log_starts_and_recovery_points);
+  Result<void> written = checkpoints_.write(*directory, log->high_watermark() < high_watermark
+                                                            ? CheckpointFiles::all
+                                                            : CheckpointFiles::log_starts_and_recovery_points);
+  // The directory stays online then, but this log must not grow again below its old recovery point.
+  if (!written && is_out_of_descriptors(written.error())) log->close_abruptly();
+  return written;
 }
 
 Result<RegisteredLog> CheckpointingTruncator::find(const TopicPartition& partition) const {

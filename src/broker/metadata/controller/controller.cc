@@ -20,6 +20,7 @@
 #include "broker/metadata/log/start_reserve.h"
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::broker::metadata {
 namespace {
@@ -187,9 +188,9 @@ struct Controller::Impl {
     if (options.on_directory_failure) options.on_directory_failure();
   }
 
-  // A full disk is no failure as long as no batch of the operation has reached the log.
+  // A lack of space or descriptors is no failure as long as no batch of the operation has reached the log.
   Error append_failed(const Error& why) {
-    if (why.code == Errc::no_space && log->end() == logged->next_offset) return why;
+    if (storage::is_shortage(why) && log->end() == logged->next_offset) return why;
     fail(why);
     return *ended;
   }
@@ -463,7 +464,7 @@ struct Controller::Impl {
     Result<void> written = begin_epoch();
     if (written) written = write_registration();
     if (written) written = write_unfencing();
-    if (!written && written.error().code != Errc::no_space) fail(written.error());
+    if (!written && !storage::is_shortage(written.error())) fail(written.error());
     if (!flush()) return;
     if (written) {
       start_is_deferred = false;

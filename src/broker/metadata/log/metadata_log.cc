@@ -7,6 +7,7 @@
 
 #include "broker/metadata/features.h"
 #include "storage/full_disk.h"
+#include "storage/segment/segment.h"
 
 namespace cordwood::broker::metadata {
 namespace {
@@ -129,7 +130,14 @@ Result<std::vector<MetadataRecord>> MetadataLog::append(std::vector<MetadataReco
 }
 
 Result<void> MetadataLog::flush() {
-  TRY(log_->flush());
+  if (Result<void> flushed = log_->flush(); !flushed) {
+    if (!storage::is_out_of_descriptors(flushed.error())) return flushed;
+    // The segments are open, and their records are all that must be durable. A later flush writes the small files.
+    const std::shared_ptr<const storage::SegmentList> segments = log_->segment_list();
+    for (const auto& segment : *segments) TRY(segment->sync_records());
+    TRY(environment_.fs->sync_directory(log_->directory()));
+    TRY(environment_.fs->sync_directory(io::Path(io::parent_of(log_->directory()))));
+  }
   log_->set_high_watermark(log_->log_end_offset());
   return {};
 }
@@ -181,7 +189,9 @@ Result<void> MetadataLog::apply_retention() {
   if (gone.empty()) return {};
   // The log first: without the older snapshots it is read from the oldest one that stays, and never the other way round.
   TRY(log_->advance_log_start(gone.back().log_start));
-  TRY(log_->apply_retention(environment_.clock->now()));
+  if (const auto applied = log_->apply_retention(environment_.clock->now()); !applied) {
+    return storage::is_out_of_descriptors(applied.error()) ? Result<void>() : applied.error();
+  }
   for (const SnapshotVerdict& verdict : gone) {
     std::string name = snapshot_file_name(verdict.id);
     environment_.logger->info("Deleting the metadata snapshot {} and the metadata log before offset {}: {}", name,

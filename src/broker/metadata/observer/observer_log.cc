@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/full_disk.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::broker::metadata {
 namespace {
@@ -89,6 +90,12 @@ Result<ObserverLog> ObserverLog::open(const storage::LogEnvironment& environment
 }
 
 Result<void> ObserverLog::suspend_if_full(const Result<void>& written) {
+  if (!written && storage::is_out_of_descriptors(written.error()) && !log()->has_failed()) {
+    if (std::exchange(is_suspended_, true)) return {};
+    environment_.logger->warn("{}. The broker follows the metadata in memory until it can open files again",
+                              written.error().message());
+    return {};
+  }
   if (TRY(storage::found_room(written)) || std::exchange(is_suspended_, true)) return {};
   environment_.logger->warn(
       "The disk of {} is full. The broker follows the metadata in memory until there is space again",
@@ -112,8 +119,8 @@ Result<void> ObserverLog::set_quorum_state(const QuorumState& state) {
   if (quorum_state_ == state) return {};
   quorum_state_ = state;
   // If the file stays behind, the epoch of the log counts, in Kafka too.
-  TRY(storage::found_room(write_quorum_state(*environment_.fs, log()->directory(), state)));
-  return {};
+  const Result<void> written = write_quorum_state(*environment_.fs, log()->directory(), state);
+  return written || storage::is_shortage(written.error()) ? Result<void>() : written;
 }
 
 Result<std::optional<Image>> ObserverLog::add_snapshot_part(const FetchedSnapshotPart& part) {

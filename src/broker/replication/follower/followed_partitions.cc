@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/security/node_errors.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::broker {
 namespace {
@@ -115,7 +116,7 @@ void FollowedPartitions::check_logs(MonotonicNs now) {
 
 // The leader acknowledges a DeleteRecords request once every follower has reported the new log start.
 void FollowedPartitions::save_log_starts() {
-  if (const Result<void> saved = context_.logs.write_checkpoints(); !saved && saved.error().code == Errc::no_space)
+  if (const Result<void> saved = context_.logs.write_checkpoints(); !saved && storage::is_shortage(saved.error()))
     return;
   has_unsaved_log_starts_ = false;
   for (auto& [key, follower] : followers_) {

@@ -261,6 +261,7 @@ Result<void> FollowerLog::restart(storage::PartitionLog& log, Offset offset, std
 Result<void> FollowerLog::fail_directory_on_error(const storage::PartitionLog& log, Result<void> truncated) {
   if (truncated || truncated.error().code == Errc::closed || truncated.error().code == Errc::not_found)
     return truncated;
+  if (storage::is_out_of_descriptors(truncated.error())) return truncated;
   context_.logs.mark_offline(io::Path(io::parent_of(log.directory())), truncated.error());
   return Error{Errc::io, fmt::format("cannot truncate the log: {}", truncated.error().message())};
 }
