@@ -1,7 +1,8 @@
 // base/file_range.h — bytes that stay in their file until they are sent.
 //
 // What PartitionLog::read hands out and net sends: by sendfile where the source has a descriptor, else by read_at. The
-// shared pointer keeps the file readable when its segment is deleted meanwhile.
+// shared pointer keeps the file readable when its segment is deleted meanwhile. The source of a response's range holds no
+// descriptor, and lends one through borrow_file().
 #pragma once
 
 #include <cerrno>
@@ -44,6 +45,12 @@ class ByteSource {
   }
   // Blocks until the range is in the page cache. Bytes beyond the end of the file are ignored. Errors: io.
   virtual Result<void> prefetch(FilePosition /*position*/, ByteCount /*size*/) const { return {}; }
+
+  // A source that opens its file on demand returns that file, which stays open while the result is held. Any other
+  // source returns null. Errors: would_wait() if the file is closed and `mode` is cached_only; io; not_found.
+  virtual Result<std::shared_ptr<const ByteSource>> borrow_file(ReadMode /*mode*/) const {
+    return std::shared_ptr<const ByteSource>();
+  }
 };
 
 struct FileRange {
@@ -51,5 +58,12 @@ struct FileRange {
   FilePosition position;
   ByteCount size;  // 0 for "no bytes"; the source may then be null
 };
+
+// Returns a source for the range's bytes that never has to open a file. Hold it briefly. Errors: as for borrow_file().
+inline Result<std::shared_ptr<const ByteSource>> open_source(const FileRange& range, ReadMode mode) {
+  Result<std::shared_ptr<const ByteSource>> file = range.source->borrow_file(mode);
+  if (file && *file == nullptr) return range.source;
+  return file;
+}
 
 }  // namespace cordwood

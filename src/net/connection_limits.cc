@@ -1,5 +1,6 @@
 #include "net/connection_limits.h"
 
+#include <algorithm>
 #include <utility>
 
 namespace cordwood::net {
@@ -23,14 +24,22 @@ ConnectionLimits::Limit ConnectionLimits::reached(const std::string& listener) c
   const MutexLock lock(mu_);
   if (listener != settings_.exempt_listener && count_ >= settings_.max_connections) return Limit::total;
   const auto limit = settings_.listeners.find(listener);
-  if (limit == settings_.listeners.end()) return Limit::none;
-  const auto open = by_listener_.find(listener);
-  return (open == by_listener_.end() ? 0 : open->second) >= limit->second ? Limit::listener : Limit::none;
+  const auto entry = by_listener_.find(listener);
+  const std::int64_t open = entry == by_listener_.end() ? 0 : entry->second;
+  if (limit != settings_.listeners.end() && open >= limit->second) return Limit::listener;
+  // The exempt listener takes the descriptor of another listener's connection, which is closed a moment later.
+  constexpr std::int64_t kMaxPendingCloses = 8;
+  const std::int64_t closable = listener == settings_.exempt_listener ? std::min(count_ - open, kMaxPendingCloses) : 0;
+  return claim_descriptors(count_ + 1) + closable > count_ ? Limit::none : Limit::descriptors;
+}
+
+std::int64_t ConnectionLimits::claim_descriptors(std::int64_t wanted) const {
+  return settings_.claim_descriptors ? settings_.claim_descriptors(wanted) : wanted;
 }
 
 bool ConnectionLimits::is_exceeded_by(const std::string& listener) const {
   const MutexLock lock(mu_);
-  return listener == settings_.exempt_listener && count_ > settings_.max_connections;
+  return listener == settings_.exempt_listener && (count_ > settings_.max_connections || claim_descriptors(count_) < count_);
 }
 
 bool ConnectionLimits::admit(const std::string& address, const std::string& listener) {
@@ -59,6 +68,7 @@ void ConnectionLimits::leave(const std::string& address, const std::string& list
   {
     MutexLock lock(mu_);
     --count_;
+    claim_descriptors(count_);
     --by_listener_[listener];
     auto here = by_address_.find(address);
     if (here != by_address_.end() && --here->second == 0) by_address_.erase(here);
@@ -81,6 +91,11 @@ std::int64_t ConnectionLimits::count(const std::string& listener) const {
   MutexLock lock(mu_);
   const auto found = by_listener_.find(listener);
   return found == by_listener_.end() ? 0 : found->second;
+}
+
+std::size_t ConnectionLimits::max_delayed_closes() const {
+  const MutexLock lock(mu_);
+  return settings_.max_delayed_closes;
 }
 
 }  // namespace cordwood::net

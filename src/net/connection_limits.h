@@ -3,10 +3,11 @@
 //
 // As Kafka: at the total limit the listener stops accepting until a connection ends, so that clients wait in the
 // backlog; a connection beyond its address's limit is accepted and closed. A listener may have a limit of its own,
-// and the total limit does not stop the inter-broker listener (KIP-402).
+// and the total limit does not stop the inter-broker listener (KIP-402). The descriptor budget acts like the total limit.
 // Safe for all threads.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -26,8 +27,12 @@ class ConnectionLimits {
     std::map<std::string, std::int64_t> overrides;
     std::map<std::string, std::int64_t> listeners;  // max.connections by listener name
     std::string exempt_listener;                    // may exceed max_connections; empty for none
+    // Sets descriptors aside for `wanted` connections in all, and returns for how many it could. It is called under
+    // the lock, and must not wait. If it is null, descriptors are no limit.
+    std::function<std::int64_t(std::int64_t wanted)> claim_descriptors = nullptr;
+    std::size_t max_delayed_closes = 64;  // for each listener: rejected connections that stay open to delay their clients
   };
-  enum class Limit : std::uint8_t { none, listener, total };
+  enum class Limit : std::uint8_t { none, listener, total, descriptors };
 
   ConnectionLimits(std::int64_t in_all, std::int64_t per_address) : settings_{in_all, per_address, {}, {}, {}} {}
 
@@ -37,7 +42,7 @@ class ConnectionLimits {
   bool full() const;
   // The limit that keeps `listener` from accepting another connection.
   Limit reached(const std::string& listener) const;
-  // Whether `listener` is the exempt one, and there are more connections than max_connections.
+  // Whether `listener` is the exempt one, and there are more connections than the limits allow in all.
   bool is_exceeded_by(const std::string& listener) const;
   // False when the address has as many as it may have.
   bool admit(const std::string& address, const std::string& listener);
@@ -50,8 +55,11 @@ class ConnectionLimits {
   void when_one_leaves(std::function<void()> wake);
   std::int64_t count() const;
   std::int64_t count(const std::string& listener) const;
+  std::size_t max_delayed_closes() const;
 
  private:
+  std::int64_t claim_descriptors(std::int64_t wanted) const REQUIRES(mu_);
+
   mutable Mutex mu_;
   Settings settings_ GUARDED_BY(mu_);
   std::int64_t count_ GUARDED_BY(mu_) = 0;

@@ -54,7 +54,7 @@ bool ConnectionSet::close_least_recently_used(std::string_view exempt_listener) 
     if (oldest == nullptr || connection->last_activity() < oldest->last_activity()) oldest = connection.get();
   }
   if (oldest == nullptr) return false;
-  report(*oldest->peer(), "max.connections is reached, and another broker needs its slot");
+  report(*oldest->peer(), "the limit on connections is reached, and another broker needs its slot");
   remove(oldest->peer()->connection_id);
   return true;
 }

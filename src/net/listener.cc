@@ -23,8 +23,8 @@ constexpr DurationMs kMinLoginTime{2000};
 constexpr DurationMs kMinLoginTimeInFlood{100};
 constexpr std::uint32_t kFloodBacklog = 32;
 constexpr DurationMs kEvictionRetryInterval{20};
-// Further connections beyond the rate of their address are closed without delay, to save descriptors.
-constexpr std::size_t kMaxDelayedCloses = 64;
+// Idle segments give up their descriptors without any connection leaving.
+constexpr DurationMs kDescriptorRetryInterval{1000};
 
 std::uint32_t backlog_length(int listening_socket) {
   tcp_info info{};
@@ -143,7 +143,13 @@ void Listener::make_slot() {
   const ConnectionLimits::Limit limit = running_->limits.reached(name());
   const bool is_own_limit = limit == ConnectionLimits::Limit::listener;
   const PendingLogins::Eviction eviction = evict({.listener = is_own_limit ? std::string_view(name()) : std::string_view()});
-  if (limit != ConnectionLimits::Limit::none && eviction == PendingLogins::Eviction::no_match) {
+  if (limit == ConnectionLimits::Limit::descriptors && eviction == PendingLogins::Eviction::no_match) {
+    running_->warnings.write(Severity::warn,
+                             "listener {} has stopped accepting connections: {} connections use all the file descriptors "
+                             "that they may have. Raise ulimit -n",
+                             name(), running_->limits.count());
+    pause_for(kDescriptorRetryInterval);
+  } else if (limit != ConnectionLimits::Limit::none && eviction == PendingLogins::Eviction::no_match) {
     running_->refusals.write(Severity::info, "listener {} has stopped accepting connections: max.connections is reached",
                              name());
   } else {
@@ -194,7 +200,8 @@ void Listener::admit(UniqueFd socket, const SocketAddress& from) {
 }
 
 void Listener::close_later(UniqueFd socket, DurationMs delay) {
-  if (running_->delayed_closes >= kMaxDelayedCloses) return;
+  // Further ones are closed without delay, to save descriptors.
+  if (running_->delayed_closes >= running_->limits.max_delayed_closes()) return;
   ++running_->delayed_closes;
   running_->loop.schedule(running_->clock.monotonic() + to_ns(delay),
                           [running = running_, held = std::make_shared<UniqueFd>(std::move(socket))] {

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "base/threads/spares.h"
@@ -15,6 +16,7 @@ namespace cordwood::net {
 namespace {
 
 constexpr std::size_t kMaxJoinedResponseBytes = 4 * KiB;
+constexpr std::size_t kMaxColdRanges = 256;
 
 MutableBytesView joined_pieces_scratch() {
   // Not cleared, so that a thread with small responses touches only its first page.
@@ -22,8 +24,11 @@ MutableBytesView joined_pieces_scratch() {
   return {scratch.get(), PayloadWriter::kGatherAtMost};
 }
 
-bool goes_by_sendfile(const FileRange& range, const Transport& transport) {
-  return range.size.value >= PayloadWriter::kSendFileFrom && transport.can_send_file() && range.source->native_fd() >= 0;
+// The open file of a range that goes by sendfile, or null. A file that cannot be opened is left to a read.
+std::shared_ptr<const ByteSource> file_for_sendfile(const FileRange& range, const Transport& transport, ReadMode mode) {
+  if (range.size.value < PayloadWriter::kSendFileFrom || !transport.can_send_file()) return nullptr;
+  Result<std::shared_ptr<const ByteSource>> file = open_source(range, mode);
+  return file && (*file)->native_fd() >= 0 ? std::move(*file) : nullptr;
 }
 
 Result<void> read_whole_range(const ByteSource& source, FilePosition position, MutableBytesView into, ReadMode mode) {
@@ -32,6 +37,29 @@ Result<void> read_whole_range(const ByteSource& source, FilePosition position, M
   if (count == into.size()) return {};
   return Error{Errc::io, fmt::format("cannot send the response: a file ended {} bytes early", into.size() - count)};
 }
+
+// Several ranges as one file, so that a response with many small ranges needs few tasks on the pool.
+class ConcatenatedRanges final : public ByteSource {
+ public:
+  explicit ConcatenatedRanges(std::vector<FileRange> ranges) : ranges_(std::move(ranges)) {}
+  int native_fd() const override { return -1; }
+  Result<std::size_t> read_at(FilePosition position, MutableBytesView into) const override {
+    ByteCount skip{position.value};
+    std::size_t done = 0;
+    for (const FileRange& range : ranges_) {
+      const ByteCount skipped = std::min(skip, range.size);
+      skip -= skipped;
+      const std::size_t count = std::min(static_cast<std::size_t>((range.size - skipped).value), into.size() - done);
+      if (count == 0) continue;
+      TRY(read_whole_range(*range.source, range.position + skipped, into.subspan(done, count), ReadMode::may_wait));
+      done += count;
+    }
+    return done;
+  }
+
+ private:
+  std::vector<FileRange> ranges_;
+};
 
 }  // namespace
 
@@ -106,15 +134,19 @@ PayloadWriter::Progress PayloadWriter::write(Transport& transport, ByteCount at_
       const ByteCount allowed = at_most - ByteCount{static_cast<std::int64_t>(bytes_sent_ - sent_before)};
       if (allowed.value <= 0) return Progress::used_turn;
       FileRange* const range = is_length_sent ? std::get_if<FileRange>(&payload_.pieces[piece_]) : nullptr;
-      if (range != nullptr && goes_by_sendfile(*range, transport)) {
-        moved = send_range(transport, *range, allowed);
+      if (const auto file = range != nullptr ? file_for_sendfile(*range, transport, mode) : nullptr) {
+        moved = send_range(transport, *file, *range, allowed);
         if (moved.status == Moved::Status::end) {
           return fail(fmt::format("cannot send the response: a file ended {} bytes early", range->size));
         }
       } else {
-        const Result<Joined> joined = join_pieces(transport, transport.is_tls() ? mode : ReadMode::may_wait);
+        const Result<Joined> joined = join_pieces(transport, mode);
         if (!joined) return fail(joined.error().message());
-        if (joined->bytes.empty()) return Progress::cold_file;
+        if (joined->bytes.empty()) {
+          // Without TLS the read only has to open the file. The rest of a large range then goes by sendfile.
+          max_cold_bytes_ = {transport.is_tls() ? kMaxColdBytes : kGatherAtMost};
+          return Progress::cold_file;
+        }
         moved = send_joined(transport, *joined);
       }
     }
@@ -140,8 +172,8 @@ Moved PayloadWriter::send_rest(Transport& transport) {
   return transport.flush();
 }
 
-Moved PayloadWriter::send_range(Transport& transport, FileRange& range, ByteCount at_most) {
-  const Moved moved = transport.send_file(range.source->native_fd(), range.position, std::min(range.size, at_most));
+Moved PayloadWriter::send_range(Transport& transport, const ByteSource& file, const FileRange& range, ByteCount at_most) {
+  const Moved moved = transport.send_file(file.native_fd(), range.position, std::min(range.size, at_most));
   bytes_sent_ += moved.count;
   advance(moved.count);
   return moved;
@@ -172,9 +204,9 @@ Result<PayloadWriter::Joined> PayloadWriter::join_pieces(const Transport& transp
       if (count > 0) std::memcpy(room.data(), bytes->data() + skip, count);
       size += count;
     } else if (const auto& range = std::get<FileRange>(payload_.pieces[i]); range.size.value > 0) {
-      if (goes_by_sendfile(range, transport)) return Joined{into.first(size), More::yes};
+      if (size > 0 && file_for_sendfile(range, transport, mode)) return Joined{into.first(size), More::yes};
       const std::size_t count = std::min(static_cast<std::size_t>(range.size.value), room.size());
-      const Result<void> read = read_start_of(range, room.first(count), mode);
+      const Result<void> read = read_start_of(range, room.first(count), transport, mode);
       if (!read && is_would_wait(read.error())) break;
       if (!read) return read.error();
       size += count;
@@ -183,9 +215,11 @@ Result<PayloadWriter::Joined> PayloadWriter::join_pieces(const Transport& transp
   return Joined{into.first(size)};
 }
 
-Result<void> PayloadWriter::read_start_of(const FileRange& range, MutableBytesView into, ReadMode mode) const {
+Result<void> PayloadWriter::read_start_of(const FileRange& range, MutableBytesView into, const Transport& transport,
+                                          ReadMode mode) const {
   if (shared_reads_ != nullptr && shared_reads_->find(range, into)) return {};
-  TRY(read_whole_range(*range.source, range.position, into, mode));
+  const std::shared_ptr<const ByteSource> file = TRY(open_source(range, mode));
+  TRY(read_whole_range(*file, range.position, into, transport.is_tls() ? mode : ReadMode::may_wait));
   if (shared_reads_ != nullptr) shared_reads_->offer(range, into);
   return {};
 }
@@ -202,6 +236,7 @@ void PayloadWriter::advance(std::size_t count) {
       range->size -= step;
       count -= static_cast<std::size_t>(step.value);
       if (range->size.value > 0) return;
+      range->source.reset();  // it may keep a deleted file open
     } else {
       auto& bytes = std::get<ByteVector>(payload_.pieces[piece_]);
       const std::size_t step = std::min(count, bytes.size() - piece_at_);
@@ -214,9 +249,19 @@ void PayloadWriter::advance(std::size_t count) {
 }
 
 FileRange PayloadWriter::cold_range() const {
-  FileRange range = std::get<FileRange>(payload_.pieces[piece_]);
-  range.size = std::min(range.size, ByteCount{kMaxColdBytes});
-  return range;
+  FileRange first = std::get<FileRange>(payload_.pieces[piece_]);
+  first.size = std::min(first.size, max_cold_bytes_);
+  std::vector<FileRange> ranges{first};
+  ByteCount total = first.size;
+  for (std::size_t i = piece_ + 1; i < payload_.pieces.size() && ranges.size() < kMaxColdRanges; ++i) {
+    const auto* const range = std::get_if<FileRange>(&payload_.pieces[i]);
+    if (range == nullptr || range->size.value == 0) continue;
+    if (total + range->size > max_cold_bytes_) break;
+    ranges.push_back(*range);
+    total += range->size;
+  }
+  if (ranges.size() == 1) return first;
+  return {std::make_shared<ConcatenatedRanges>(std::move(ranges)), FilePosition{0}, total};
 }
 
 Result<ByteVector> PayloadWriter::read_cold_range(const FileRange& range) {
@@ -233,10 +278,20 @@ void PayloadWriter::set_cold_bytes(Result<ByteVector> bytes) {
   // Sent pieces are otherwise kept for recycle(), and those of earlier cold reads must not pile up.
   payload_.pieces.erase(payload_.pieces.begin(), payload_.pieces.begin() + static_cast<std::ptrdiff_t>(piece_));
   piece_ = 0;
-  auto& range = std::get<FileRange>(payload_.pieces[piece_]);
-  range.position += ByteCount{std::ssize(*bytes)};
-  range.size -= ByteCount{std::ssize(*bytes)};
-  payload_.pieces.insert(payload_.pieces.begin() + static_cast<std::ptrdiff_t>(piece_), std::move(*bytes));
+  if (auto& first = std::get<FileRange>(payload_.pieces.front()); first.size.value >= std::ssize(*bytes)) {
+    first.position += ByteCount{std::ssize(*bytes)};
+    first.size -= ByteCount{std::ssize(*bytes)};
+    payload_.pieces.insert(payload_.pieces.begin(), std::move(*bytes));
+    return;
+  }
+  BytesView rest = *bytes;
+  for (auto piece = payload_.pieces.begin(); !rest.empty(); ++piece) {
+    const auto* const range = std::get_if<FileRange>(&*piece);
+    if (range == nullptr) continue;
+    const auto size = static_cast<std::size_t>(range->size.value);
+    *piece = to_vector(rest.first(size));
+    rest = rest.subspan(size);
+  }
 }
 
 PayloadWriter::Progress PayloadWriter::fail_to_send(const Moved& moved, const Transport& transport) {

@@ -5,6 +5,8 @@
 // length, the memory pieces, and the ranges that are small or cannot go by sendfile, as under TLS. Reading a small range
 // costs less than sending it separately, and full TLS records cost less than short ones.
 //
+// A range holds no descriptor while the socket is full. If its file has been closed meanwhile, it counts as cold.
+//
 // Known limit: without TLS, bytes that have left the page cache since the handler checked them are read from the disk on
 // the loop, while its other connections wait.
 // One thread: the connection's loop.
@@ -44,11 +46,11 @@ class PayloadWriter {
   void start_framed(protocol::Payload payload);
   bool join_framed(protocol::Payload& payload);
   bool busy() const { return busy_; }
-  // `mode` applies under TLS. Only with ReadMode::cached_only can the result be cold_file.
+  // `mode` applies to opening a file, and under TLS also to reading it. Only with ReadMode::cached_only can the result be cold_file.
   Progress write(Transport& transport, ByteCount at_most, ReadMode mode);
   Progress write(Transport& transport, ByteCount at_most) { return write(transport, at_most, ReadMode::may_wait); }
 
-  // After cold_file: the next bytes to send, at most kMaxColdBytes.
+  // After cold_file: the next bytes to send from files, at most kMaxColdBytes. They may come from several ranges.
   FileRange cold_range() const;
   void set_cold_bytes(Result<ByteVector> bytes);
   // Blocks until all of `range` is read. Errors: those of the source; io if the file is shorter.
@@ -76,10 +78,11 @@ class PayloadWriter {
 
   bool append(protocol::Payload& payload, std::size_t length_bytes);
   Moved send_rest(Transport& transport);
-  Moved send_range(Transport& transport, FileRange& range, ByteCount at_most);
+  Moved send_range(Transport& transport, const ByteSource& file, const FileRange& range, ByteCount at_most);
   Moved send_joined(Transport& transport, const Joined& joined);
   Result<Joined> join_pieces(const Transport& transport, ReadMode mode) const;
-  Result<void> read_start_of(const FileRange& range, MutableBytesView into, ReadMode mode) const;
+  Result<void> read_start_of(const FileRange& range, MutableBytesView into, const Transport& transport,
+                             ReadMode mode) const;
   void advance(std::size_t count);
   Progress fail_to_send(const Moved& moved, const Transport& transport);
   Progress fail(std::string why, bool peer_is_gone = false);
@@ -93,6 +96,7 @@ class PayloadWriter {
   std::size_t piece_ = 0;     // the first one that is not sent completely
   std::size_t piece_at_ = 0;  // how much of it is sent, when it is memory; a range is shortened instead
   std::uint64_t bytes_sent_ = 0;
+  ByteCount max_cold_bytes_{kMaxColdBytes};
   bool busy_ = false;
   bool peer_is_gone_ = false;
   std::string error_;

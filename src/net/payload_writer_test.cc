@@ -124,6 +124,61 @@ TEST(PayloadWriter, SendsMemoryAndFilesInOrderHoweverTheSocketBehaves) {
   }
 }
 
+// Like the source of a segment whose file is closed until a read that may wait opens it.
+class OnDemandFile final : public ByteSource {
+ public:
+  explicit OnDemandFile(std::shared_ptr<TestFile> file) : file_(std::move(file)) {}
+  int native_fd() const override { return -1; }
+  Result<std::shared_ptr<const ByteSource>> borrow_file(ReadMode mode) const override {
+    if (!is_open && mode == ReadMode::cached_only) return would_wait();
+    is_open = true;
+    return std::shared_ptr<const ByteSource>(file_);
+  }
+  Result<std::size_t> read_at(FilePosition position, MutableBytesView into) const override {
+    is_open = true;
+    return file_->read_at(position, into);
+  }
+  mutable bool is_open = false;
+
+ private:
+  std::shared_ptr<TestFile> file_;
+};
+
+TEST(PayloadWriter, OpensClosedFilesOffTheLoopAndHoldsNoneWhileItWaits) {
+  for (const bool stays_open : {true, false}) {
+    Mixture mixture;
+    const ByteVector content = pattern(300 * KiB);
+    for (int i = 0; i < 1000; ++i) {
+      mixture.add_range(content, i, 50);
+      mixture.add_bytes("between");
+    }
+    mixture.add_range(content, 3, 299 * KiB);
+    std::vector<std::shared_ptr<OnDemandFile>> files;
+    for (protocol::Payload::Piece& piece : mixture.payload.pieces) {
+      if (auto* range = std::get_if<FileRange>(&piece))
+        range->source = files.emplace_back(std::make_shared<OnDemandFile>(mixture.file));
+    }
+    const long owners = mixture.file.use_count();
+    ScriptedTransport transport;
+    transport.moody = true;
+    transport.most_per_call = 10'000;
+    PayloadWriter writer;
+    writer.start(std::move(mixture.payload));
+    int cold_reads = 0;
+    for (Progress progress; (progress = writer.write(transport, {MiB}, ReadMode::cached_only)) != Progress::done;) {
+      ASSERT_NE(progress, Progress::failed) << writer.error();
+      ASSERT_EQ(mixture.file.use_count(), owners);
+      if (progress != Progress::cold_file) continue;
+      ASSERT_LT(++cold_reads, 12);
+      writer.set_cold_bytes(PayloadWriter::read_cold_range(writer.cold_range()));
+      for (const auto& file : files) file->is_open &= stays_open;
+    }
+    EXPECT_TRUE(transport.received == mixture.expected_frame());
+    EXPECT_GT(cold_reads, 0);
+    EXPECT_EQ(transport.files > 0, stays_open);
+  }
+}
+
 TEST(PayloadWriter, SendsAHeaderTogetherWithTheFileThatFollows) {
   auto content = pattern(32 * KiB);
   protocol::Payload payload = payload_of("header");

@@ -99,6 +99,8 @@ Result<void> Server::start_loops_and_listeners() {
   }
   has_loops_ = true;
   if (!secured_listeners().empty()) open_login_gates();
+  disk_pool_ = std::make_unique<IoPool>(*loops_.front()->events, kMaxColdReadThreads);
+  for (auto& loop : loops_) loop->connections->set_disk_pool(*disk_pool_);
   for (auto& listener : listeners_) {
     listener->limit_rates(rates_);
     if (pending_logins_) listener->evict_from(*pending_logins_);
@@ -142,11 +144,9 @@ void Server::open_login_gates() {
   // Half of the cores at most, so that a flood of handshakes leaves the rest to authenticated clients.
   const auto handshake_threads = static_cast<std::size_t>(std::clamp(available_cpus() / 2, 1, kMaxHandshakeThreads));
   handshake_pool_ = std::make_unique<IoPool>(*loops_.front()->events, handshake_threads);
-  disk_pool_ = std::make_unique<IoPool>(*loops_.front()->events, kMaxColdReadThreads);
   constexpr DurationMs kLongestTimeout{INT32_MAX};
   const DurationMs timeout = std::min(options_.authentication_timeout, kLongestTimeout);
   for (auto& loop : loops_) {
-    loop->connections->set_disk_pool(*disk_pool_);
     loop->logins = std::make_unique<LoginGate>(
         *loop->connections,
         LoginGate::Shared{limits_, *pending_logins_, login_metrics_, handshake_pool_.get(), login_budget_, timeout}, logger_);

@@ -131,7 +131,7 @@ class Server {
   std::vector<Bound> bound_;
   std::vector<std::unique_ptr<Loop>> loops_;
   std::atomic<bool> has_loops_ = false;  // loops_ is complete
-  // Null if all listeners are plaintext. Separate, so that a stalled disk does not stop handshakes.
+  // The first is null if all listeners are plaintext. Separate, so that a stalled disk does not stop handshakes.
   std::unique_ptr<IoPool> handshake_pool_;
   std::unique_ptr<IoPool> disk_pool_;
   // The first loop's thread alone: all listeners live there.

@@ -17,6 +17,7 @@
 #include "broker/security/listener_settings.h"
 #include "broker/security/quotas/ip_rates.h"
 #include "net/address.h"
+#include "node/descriptors/connection_share.h"
 
 namespace cordwood::node {
 namespace {
@@ -45,7 +46,8 @@ Result<void> add_connection_override(std::string_view entry, std::map<std::strin
 class ConnectionLimitFollower {
  public:
   ConnectionLimitFollower(broker::Broker& broker, net::Server& server)
-      : config_(broker.config()),
+      : broker_(broker),
+        config_(broker.config()),
         logger_(broker.logger()),
         server_(server),
         affordable_connections_(broker::affordable_connections(broker.memory(), config_)) {}
@@ -102,7 +104,7 @@ class ConnectionLimitFollower {
     rates_.window_count = std::max<std::int64_t>(limit("quota.window.num").value_or(rates_.window_count), 1);
     if (const auto seconds = limit("quota.window.size.seconds"); seconds > 0)
       rates_.window = DurationMs{*seconds * 1000};
-    server_.set_connection_limits(std::move(limits));
+    server_.set_connection_limits(within_descriptor_budget(std::move(limits), broker_));
   }
 
   // The broker has validated these settings.
@@ -121,6 +123,7 @@ class ConnectionLimitFollower {
     return overrides;
   }
 
+  broker::Broker& broker_;
   const broker::Config& config_;
   Logger& logger_;
   net::Server& server_;

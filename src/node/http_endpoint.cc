@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/resources/descriptor_budget.h"
 #include "broker/config.h"
 #include "node/http/http_settings.h"
 
@@ -48,8 +49,20 @@ Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open(net::HttpAddress addres
                                                          const std::optional<std::string>& token, const Clock& clock,
                                                          Random& random, Logger& logger,
                                                          std::shared_ptr<const security::TlsContext> tls) {
+  return open_within(DescriptorBudget::for_process(), std::move(address), token, clock, random, logger, std::move(tls));
+}
+
+Result<std::unique_ptr<HttpEndpoint>> HttpEndpoint::open_within(const DescriptorBudget& descriptors,
+                                                                net::HttpAddress address,
+                                                                const std::optional<std::string>& token,
+                                                                const Clock& clock, Random& random, Logger& logger,
+                                                                std::shared_ptr<const security::TlsContext> tls) {
   if (token) TRY(check_token(*token));
-  auto server = TRY(net::HttpServer::open({.address = std::move(address), .tls = std::move(tls)}, clock, logger));
+  net::HttpServerOptions options{.address = std::move(address), .tls = std::move(tls)};
+  options.max_connections = descriptors.http_connections();
+  options.max_streams = std::min(options.max_streams, options.max_connections / 2);
+  options.max_probes = descriptors.http_probes();
+  auto server = TRY(net::HttpServer::open(std::move(options), clock, logger));
   return std::unique_ptr<HttpEndpoint>(new HttpEndpoint(std::move(server), token, random));
 }
 

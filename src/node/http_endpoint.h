@@ -22,6 +22,10 @@
 #include "node/guard.h"
 #include "node/monitoring_service.h"
 
+namespace cordwood {
+class DescriptorBudget;
+}
+
 namespace cordwood::broker {
 struct Config;
 }
@@ -38,6 +42,12 @@ class HttpEndpoint final : private net::HttpService {
   static Result<std::unique_ptr<HttpEndpoint>> open(net::HttpAddress address, const std::optional<std::string>& token,
                                                     const Clock& clock, Random& random, Logger& logger,
                                                     std::shared_ptr<const security::TlsContext> tls = nullptr);
+  // The same for a process that has several brokers, and so several HTTP ports.
+  static Result<std::unique_ptr<HttpEndpoint>> open_within(const DescriptorBudget& descriptors,
+                                                           net::HttpAddress address,
+                                                           const std::optional<std::string>& token, const Clock& clock,
+                                                           Random& random, Logger& logger,
+                                                           std::shared_ptr<const security::TlsContext> tls);
 
   // Binds the port that cordwood.inspector.listener names, with cordwood.inspector.token. Returns null if the listener
   // is set to be empty. If it is not set and the default port cannot be bound, that is logged and null is returned.

@@ -11,7 +11,6 @@
 #include <algorithm>
 #include <atomic>
 #include <cstdint>
-#include <fstream>
 
 #include "base/check.h"
 
@@ -98,18 +97,6 @@ bool stop_signal_is_pending() {
   return std::ranges::any_of(kStopSignals, [&](int number) {
     return ::sigismember(&set, number) == 1 && ::sigismember(&pending, number) == 1;
   });
-}
-
-std::size_t segments_that_may_be_open() {
-  constexpr std::size_t kMappingsOfASegment = 2;
-  std::size_t mappings = 65'530;  // the kernel's default
-  std::ifstream("/proc/sys/vm/max_map_count") >> mappings;
-  std::size_t segments = mappings / 4 * 3 / kMappingsOfASegment;
-  rlimit files{};
-  if (::getrlimit(RLIMIT_NOFILE, &files) == 0 && files.rlim_cur != RLIM_INFINITY) {
-    segments = std::min<std::size_t>(segments, files.rlim_cur / 2);
-  }
-  return std::max<std::size_t>(segments, 16);
 }
 
 void shrink_thread_stacks_if_limited() {

@@ -27,10 +27,6 @@ const char* signal_name(int number);
 // Whether one of these signals waits; it is not taken.
 bool stop_signal_is_pending();
 
-// How many segments may hold descriptors and mappings at a time: what takes half of the descriptors, the other half being for
-// connections and everything else, and three quarters of the mappings (vm.max_map_count).
-std::size_t segments_that_may_be_open();
-
 // Ends the process now, with exit code 1: no destructor runs, nothing more is written.
 [[noreturn]] void halt();
 

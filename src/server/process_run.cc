@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <utility>
 
+#include "base/resources/descriptor_budget.h"
 #include "inspector/broker_inspector.h"
 #include "node/cluster/internal_login.h"
 #include "node/http/http_settings.h"
@@ -79,14 +80,17 @@ std::string ProcessRun::publish_generated_token(const broker::Config& config) {
 storage::LogEnvironment ProcessRun::environment(const broker::Config& config) {
   const bool is_disposable = temporary_ && config.metadata_log_dir.empty();
   io::FileSystem* files = is_disposable ? static_cast<io::FileSystem*>(&unsynced_disk_) : &disk_;
-  return {files, &clock_, &random_, &logger_};
+  storage::LogEnvironment environment{files, &clock_, &random_, &logger_};
+  environment.descriptors =
+      std::make_shared<DescriptorBudget>(DescriptorBudget::for_process(command_.brokers.value_or(1)));
+  return environment;
 }
 
 broker::Broker::StartOptions ProcessRun::start_options() const {
   broker::Broker::StartOptions options;
   options.loading_grace = kLoadingGrace;
   options.stop_requested = [this] { return is_stop_requested(); };
-  options.max_open_segments = segments_that_may_be_open();
+  options.max_open_segments = DescriptorBudget::for_process(command_.brokers.value_or(1)).segment_files();
   const bool is_watched = command_.log_format == LogFormat::text && ::isatty(STDERR_FILENO) == 1;
   if (is_watched && !command_.brokers) options.progress = show_loading_progress;
   return options;

@@ -98,6 +98,7 @@ std::optional<storage::ReadOptions> prepare_fetch_read(Broker& broker, const Exc
   options.from = Offset{asked.fetch_offset};
   options.max_bytes = std::min(budget.max_bytes, ByteCount{asked.max_bytes});
   options.at_least_one_batch = budget.at_least_one_batch;
+  options.range_file = storage::RangeFile::opened_on_demand;
   options.limit = reader.is_follower() || reader.is_repairing ? storage::ReadLimit::log_end
                   : reader.read_committed ? storage::ReadLimit::last_stable
                                           : storage::ReadLimit::high_watermark;

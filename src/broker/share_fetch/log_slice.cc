@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <utility>
 
@@ -25,7 +26,8 @@ Result<storage::ReadResult> read_log_range(const storage::PartitionLog& log, con
       .from = options.position.offset,
       .max_bytes = limit,
       .at_least_one_batch = true,
-      .limit = options.is_read_committed ? storage::ReadLimit::last_stable : storage::ReadLimit::high_watermark};
+      .limit = options.is_read_committed ? storage::ReadLimit::last_stable : storage::ReadLimit::high_watermark,
+      .range_file = storage::RangeFile::opened_on_demand};
   if (mode == ReadMode::may_wait) return log.read(read);
   storage::ReadResult result;
   if (!TRY(log.read_if_cached(read, result))) return would_wait();
@@ -54,7 +56,8 @@ Offset last_needed_offset(const SliceOptions& options, const LogBatch& first) {
 }
 
 // Adds the batches of `read` that the slice does not have yet. Returns whether reading more would be useless.
-Result<bool> scan_slice_headers(const storage::ReadResult& read, const SliceOptions& options, LogSlice& slice) {
+Result<bool> scan_slice_headers(const storage::ReadResult& read, const ByteSource& file, const SliceOptions& options,
+                                LogSlice& slice) {
   const FileRange& range = read.range;
   if (slice.range.source != range.source || slice.range.position != range.position || slice.range.size > range.size) {
     slice.batches.clear();
@@ -62,7 +65,7 @@ Result<bool> scan_slice_headers(const storage::ReadResult& read, const SliceOpti
     slice.range = {range.source, range.position, {}};
   }
   const FilePosition end = range.position + range.size;
-  storage::BatchScan scan(*range.source, range.position + slice.range.size, end);
+  storage::BatchScan scan(file, range.position + slice.range.size, end);
   while (scan.position() < end) {
     const FilePosition position = scan.position();
     const Offset next_offset = slice.batches.empty() ? options.position.offset : next(slice.batches.back().last_offset);
@@ -111,8 +114,9 @@ Result<LogSlice> read_slice(const storage::PartitionLog& log, const SliceOptions
       too_large.available = options.max_bytes;
       return too_large;
     }
-    if (mode == ReadMode::may_wait) TRY(read.range.source->prefetch(read.range.position, read.range.size));
-    if (TRY(scan_slice_headers(read, options, slice)) || wanted >= options.max_bytes.value) break;
+    const std::shared_ptr<const ByteSource> file = TRY(open_source(read.range, mode));
+    if (mode == ReadMode::may_wait) TRY(file->prefetch(read.range.position, read.range.size));
+    if (TRY(scan_slice_headers(read, *file, options, slice)) || wanted >= options.max_bytes.value) break;
   }
   slice.available = read.range.size;
   if (slice.available < min_bytes) {

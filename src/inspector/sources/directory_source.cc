@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/log.h"
+#include "base/resources/descriptor_budget.h"
 #include "broker/directory_claim.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/topic_name.h"
@@ -174,7 +175,8 @@ struct DirectorySource::Slot {
 DirectorySource::DirectorySource(io::FileSystem& fs, const Clock& clock, Random& random, std::string dirs,
                                  std::optional<std::string> config_file)
     : fs_(fs), clock_(clock), random_(random), dirs_(std::move(dirs)), config_file_(std::move(config_file)),
-      open_files_(std::make_shared<storage::OpenFiles>(kOpenSegments)), transactions_(fs, clock) {}
+      open_files_(std::make_shared<storage::OpenFiles>(std::min(kOpenSegments, DescriptorBudget::for_process().segment_files()))),
+      transactions_(fs, clock) {}
 
 DirectorySource::~DirectorySource() = default;
 

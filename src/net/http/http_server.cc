@@ -2,9 +2,12 @@
 #include "net/http/http_server.h"
 
 #include <fmt/format.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
+#include <sys/socket.h>
 #include <zlib.h>
 
+#include <algorithm>
 #include <array>
 #include <boost/asio/buffer.hpp>
 #include <boost/asio/executor_work_guard.hpp>
@@ -22,6 +25,7 @@
 #include <list>
 #include <optional>
 #include <thread>
+#include <utility>
 
 #include "base/clock.h"
 #include "base/mutex.h"
@@ -176,12 +180,6 @@ constexpr std::string_view kContentPolicy =
     "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; object-src 'none'; base-uri 'none'; "
     "form-action 'none'; frame-ancestors 'none'";
 
-constexpr std::string_view kFull =
-    "HTTP/1.1 503 Service Unavailable\r\nContent-Type: application/json\r\nContent-Length: 54\r\nRetry-After: 2\r\n"
-    "Connection: close\r\n\r\n"
-    "{\"error\":\"too many connections are open\",\"field\":null}";
-static_assert(kFull.size() - kFull.find("\r\n\r\n") - 4 == 54);
-
 }  // namespace
 
 Result<HttpAddress> HttpAddress::parse(std::string_view text) {
@@ -242,18 +240,19 @@ struct HttpServer::Impl {
   bool ticker_runs = false;
   bool tick_under_way = false;
   std::list<Session*> sessions;  // the oldest first
+  std::list<Session*> probes;    // the same for the connections that found no free slot
   std::size_t stream_count = 0;
 };
 
 // One connection. All of it happens on the thread of the connections; whoever holds it keeps it alive.
 class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
  public:
-  Session(Impl& server, tcp::socket socket, std::shared_ptr<TlsEngine> tls)
-      : server_(server), stream_(std::move(socket), std::move(tls)) {
-    place_ = server_.sessions.insert(server_.sessions.end(), this);
+  Session(Impl& server, std::list<Session*>& list, tcp::socket socket, std::shared_ptr<TlsEngine> tls)
+      : server_(server), list_(list), stream_(std::move(socket), std::move(tls)) {
+    place_ = list_.insert(list_.end(), this);
   }
   ~Session() {
-    server_.sessions.erase(place_);
+    list_.erase(place_);
     if (!events_) return;
     --server_.stream_count;
     if (server_.stream_count > 0 || server_.stopping) return;
@@ -270,7 +269,11 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     http::async_read(stream_, buffer_, *parser_, [self = shared_from_this()](ErrorCode error, std::size_t) { self->on_read(error); });
   }
 
-  void close() { stream_.close(); }
+  void close() {
+    is_closed_ = true;
+    stream_.close();
+  }
+  bool is_closed() const { return is_closed_; }
 
   // Since when it has waited for a request; nothing while one is being answered.
   const std::optional<MonotonicNs>& waits_since() const { return waits_since_; }
@@ -304,7 +307,8 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     if (error) return close();
 
     const http::request<http::string_body>& message = parser_->get();
-    keeps_alive_ = message.keep_alive();
+    const bool is_probe = &list_ == &server_.probes;
+    keeps_alive_ = message.keep_alive() && !is_probe;
     head_only_ = message.method() == http::verb::head;
     if (message.method() != http::verb::get && !head_only_ && message.method() != http::verb::post) {
       HttpAnswer answer = problem(405, "only GET, HEAD and POST are supported");
@@ -314,6 +318,11 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     auto request = std::make_shared<HttpRequest>(read_request(message));
     parser_.reset();
     if (std::optional<HttpAnswer> at_once = server_.service->answer_at_once(*request)) return send(std::move(*at_once));
+    if (is_probe) {
+      HttpAnswer answer = problem(503, "too many connections are open");
+      answer.headers.emplace_back("Retry-After", "2");
+      return send(std::move(answer));
+    }
     server_.workers.post([self = shared_from_this(), request]() mutable {
       Impl& server = self->server_;
       auto answer = std::make_shared<HttpAnswer>(server.service->answer(*request));
@@ -442,6 +451,8 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
   }
 
   Impl& server_;
+  std::list<Session*>& list_;
+  bool is_closed_ = false;
   std::list<Session*>::iterator place_;
   HttpStream stream_;
   beast::flat_buffer buffer_{kLargestHeader + kLargestBody};
@@ -477,6 +488,9 @@ Result<void> HttpServer::Impl::bind() {
   if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
   if (error == asio::error::address_in_use) return Error{Errc::locked, fmt::format("{} is already in use", at)};
   if (error) return Error{Errc::io, fmt::format("cannot listen on {}", at), error.value()};
+  // A connection is accepted when its request is there, so silent ones cannot push it out before it has been read.
+  const int defer_seconds = 1;
+  (void)::setsockopt(acceptor.native_handle(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &defer_seconds, sizeof defer_seconds);
   const tcp::endpoint bound = acceptor.local_endpoint(error);
   if (error) return Error{Errc::io, fmt::format("cannot listen on {}", at), error.value()};
   host = bound.address().to_string();
@@ -502,21 +516,18 @@ void HttpServer::Impl::accept() {
 }
 
 void HttpServer::Impl::take_in(tcp::socket socket) {
-  if (sessions.size() < options.max_connections || make_room()) {
-    ErrorCode ignored;
-    socket.set_option(tcp::no_delay(true), ignored);
-    Result<std::shared_ptr<TlsEngine>> tls = open_tls_engine(options.tls);
-    if (tls) std::make_shared<Session>(*this, std::move(socket), std::move(*tls))->read();
-    return;
+  const bool has_slot = sessions.size() < options.max_connections || make_room();
+  if (!has_slot) {
+    // A probe that has its request takes no time, so the oldest one is not a health check.
+    const auto is_open = [](const Session* probe) { return !probe->is_closed(); };
+    if (std::cmp_greater_equal(std::ranges::count_if(probes, is_open), options.max_probes)) {
+      (*std::ranges::find_if(probes, is_open))->close();
+    }
   }
-  if (options.tls) return;
-  // What it has asked already is read first, or the answer would be lost with the reset.
   ErrorCode ignored;
-  socket.non_blocking(true, ignored);
-  std::array<char, 4096> asked;
-  socket.read_some(asio::buffer(asked), ignored);
-  socket.write_some(asio::buffer(kFull), ignored);
-  socket.shutdown(tcp::socket::shutdown_send, ignored);
+  socket.set_option(tcp::no_delay(true), ignored);
+  Result<std::shared_ptr<TlsEngine>> tls = open_tls_engine(options.tls);
+  if (tls) std::make_shared<Session>(*this, has_slot ? sessions : probes, std::move(socket), std::move(*tls))->read();
 }
 
 // The connection that has waited longest for its request goes, but not one that has just come.
@@ -525,7 +536,7 @@ bool HttpServer::Impl::make_room() {
   Session* longest = nullptr;
   for (Session* session : sessions) {
     const auto& since = session->waits_since();
-    if (!since || now - *since < to_ns(kPatienceWhenFull)) continue;
+    if (session->is_closed() || !since || now - *since < to_ns(kPatienceWhenFull)) continue;
     if (longest == nullptr || *since < *longest->waits_since()) longest = session;
   }
   if (longest == nullptr) return false;
@@ -600,6 +611,7 @@ void HttpServer::stop() {
     impl.accept_pause.cancel();
     impl.ticker.cancel();
     for (Impl::Session* session : impl.sessions) session->close();
+    for (Impl::Session* probe : impl.probes) probe->close();
     impl.keeps_running.reset();
   });
   impl.thread.join();

@@ -91,6 +91,8 @@ struct HttpServerOptions {
   DurationMs read_timeout{30'000};   // for a request, from the end of the one before
   DurationMs write_timeout{30'000};  // for an answer, or an event
   std::shared_ptr<const security::TlsContext> tls = nullptr;  // a server context for HTTPS; null for HTTP
+  // Connections beyond max_connections. Each gets one response: that of answer_at_once(), or 503. At least 1.
+  std::size_t max_probes = 32;
 };
 
 class HttpServer {

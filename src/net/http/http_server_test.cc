@@ -38,6 +38,9 @@ class EchoService final : public HttpService {
     answer.body = request.method + " " + request.target + " " + std::to_string(request.body.size());
     return answer;
   }
+  std::optional<HttpAnswer> answer_at_once(const HttpRequest& request) override {
+    return request.target == "/ready" ? std::optional(HttpAnswer{.body = "ready"}) : std::nullopt;
+  }
   std::vector<std::string> tick(std::span<const std::shared_ptr<EventStream>> streams) override {
     return std::vector<std::string>(streams.size(), "data: {}\n\n");
   }
@@ -241,6 +244,17 @@ TEST_F(HttpServerTest, HasRoomForSoManyConnectionsAndStreams) {
   EXPECT_FALSE(service_.ended);
   listening.clear();
   while (!service_.ended) ::usleep(1000);
+}
+
+TEST_F(HttpServerTest, RespondsToAHealthCheckWhenItIsFull) {
+  start({.max_connections = 2, .max_probes = 4});
+  std::vector<std::unique_ptr<Client>> stalled;
+  for (int i = 0; i < 20; ++i) {
+    stalled.push_back(std::make_unique<Client>(server_->port()));
+    stalled.back()->send("GET / HTT");
+    EXPECT_THAT(ask("GET /ready HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"), StartsWith("HTTP/1.1 200"));
+  }
+  EXPECT_EQ(stalled[5]->read_all(), "");
 }
 
 TEST_F(HttpServerTest, EndsAConnectionThatKeepsItsRequestToItself) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/resources/descriptor_budget.h"
 #include "broker/lifecycle/memory_settings.h"
 #include "node/cluster/cluster_layout.h"
 
@@ -40,6 +41,9 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
                                                          broker::Config base, Options options) {
   storage::LogEnvironment environment = given_environment;
   if (!environment.memory) environment.memory = TRY(broker::memory_budget_for(base, options.brokers));
+  if (!environment.descriptors) {
+    environment.descriptors = std::make_shared<DescriptorBudget>(DescriptorBudget::for_process(options.brokers));
+  }
   TRY(check_cluster_layout(*environment.fs, base, options.brokers));
   base = with_cluster_defaults(std::move(base), options.brokers);
   const std::optional<InternalLogin> login =

@@ -48,8 +48,8 @@ Result<void> ClusterInspectors::open_ports(std::int32_t brokers) {
 
 Result<std::unique_ptr<node::HttpEndpoint>> ClusterInspectors::open_endpoint(
     const net::HttpAddress& address, const std::optional<std::string>& token) const {
-  auto endpoint =
-      TRY(node::HttpEndpoint::open(address, token, *environment_.clock, *environment_.random, process_.logger(), tls_));
+  auto endpoint = TRY(node::HttpEndpoint::open_within(*environment_.descriptors, address, token, *environment_.clock,
+                                                      *environment_.random, process_.logger(), tls_));
   endpoint->set_metrics_token(metrics_token_);
   return endpoint;
 }

@@ -45,8 +45,8 @@ Result<std::unique_ptr<node::HttpEndpoint>> serve_cluster_control(node::LocalClu
                                                                   const storage::LogEnvironment& environment) {
   Random& random = *environment.random;
   const std::string token = fmt::format("{:016x}{:016x}", random.next(), random.next());
-  auto endpoint =
-      TRY(node::HttpEndpoint::open({"127.0.0.1", 0}, token, *environment.clock, random, *environment.logger));
+  auto endpoint = TRY(node::HttpEndpoint::open_within(*environment.descriptors, {"127.0.0.1", 0}, token,
+                                                      *environment.clock, random, *environment.logger, nullptr));
   node::GuardRules rules = endpoint->rules();
   rules.actions = true;
   endpoint->serve(std::make_unique<ControlService>(std::move(rules), cluster));

@@ -277,6 +277,8 @@ Result<void> PartitionLog::close_cleanly() {
 void PartitionLog::close_abruptly() {
   impl_->context.lifecycle().fail(Error{Errc::closed, "the log was closed"});
   AppendLock lock(impl_->segments.locks());
+  // The disk may have failed, so no file is opened.
+  for (const auto& segment : impl_->segments.list()) segment->detach_ranges(ReadMode::cached_only);
   impl_->segments.withdraw();
 }
 

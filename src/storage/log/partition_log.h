@@ -34,6 +34,7 @@
 #include "storage/recovery/recovery_verdict.h"
 
 namespace cordwood {
+class DescriptorBudget;
 class MemoryBudget;
 class MemoryPool;
 }
@@ -67,6 +68,7 @@ struct LogEnvironment {
   Logger* logger = nullptr;
   std::shared_ptr<OpenFiles> open_files = nullptr;  // LogManager's; without, what was opened stays open
   std::shared_ptr<MemoryBudget> memory = nullptr;   // a broker creates one if it is null; without, nothing is reserved
+  std::shared_ptr<const DescriptorBudget> descriptors = nullptr;  // if null, a node assumes that it is alone in its process
 };
 
 // Whether the directory was stopped cleanly: then nothing is checked.
@@ -150,11 +152,15 @@ struct AbortedTransaction {
   bool operator==(const AbortedTransaction&) const = default;
 };
 
+// Whether the range of a read holds a file descriptor. A range that may wait long, as in a response, must not.
+enum class RangeFile { held_open, opened_on_demand };
+
 struct ReadOptions {
   Offset from;
   ByteCount max_bytes;
   bool at_least_one_batch = false;  // the first batch is given whole even when larger than max_bytes
   ReadLimit limit = ReadLimit::high_watermark;
+  RangeFile range_file = RangeFile::held_open;
 };
 
 struct ReadResult {

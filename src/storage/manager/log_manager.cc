@@ -216,6 +216,10 @@ std::size_t LogManager::open_segments() const {
   return impl_->env.open_files->count();
 }
 
+const std::shared_ptr<OpenFiles>& LogManager::open_files() const {
+  return impl_->env.open_files;
+}
+
 // --- changes to logs ---
 
 Result<std::shared_ptr<PartitionLog>> LogManager::get_or_create(const TopicPartition& partition, Uuid topic_id,

@@ -174,6 +174,7 @@ class LogManager {
 
   // How many segments hold descriptors and mappings. Idle ones let them go within a minute or two of background work.
   std::size_t open_segments() const;
+  const std::shared_ptr<OpenFiles>& open_files() const;
   static constexpr DurationMs kIdleCheckInterval{60'000};
 
   // With `group_commit`, which must be there until shut_down() or abandon(), the executor does not wait for flush.ms.

@@ -277,6 +277,20 @@ TEST_F(LogMoverTest, MovesBesideAppends) {
   EXPECT_EQ(content_of(*world_.fs, "/d1/recovery-point-offset-checkpoint").find("t 0"), std::string::npos);
 }
 
+TEST(LogMove, GoesOnAfterItsFilesWereClosed) {
+  World world;
+  auto log = filled_log(world);
+  const auto before = read_all(*log, {0});
+  LogCopy copy = copy_to(kFuture);
+  for (bool is_missing = true; is_missing;) {
+    is_missing = log->copy_into(copy, ByteCount{300}).value() > ByteCount{0};
+    close_copy_files(copy).value();
+    for (const LogCopy::Part& part : copy.parts) EXPECT_EQ(part.file, nullptr);
+  }
+  ASSERT_TRUE(log->move_into(copy, kTarget, kOld, ByteCount{1000}));
+  EXPECT_EQ(read_all(*log, {0}), before);
+}
+
 TEST_F(LogMoverTest, KeepsToTheRateUntilTheLimitIsRemoved) {
   const auto log = logs_->get_or_create(slow_, {6, 6}, LogConfig(), logs_->directories()[0].id).value();
   for (int i = 0; i < 8; ++i) append(*log, {.value_size = 500'000});

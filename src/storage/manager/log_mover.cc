@@ -14,6 +14,8 @@ namespace {
 
 constexpr ByteCount kStep{1 * MiB};
 constexpr std::size_t kLongestName = 255;
+// With more moves than this, a copy is closed after each step. Moves take turns, so each would hold a descriptor.
+constexpr std::size_t kMaxOpenCopies = 8;
 
 }  // namespace
 
@@ -161,12 +163,15 @@ bool LogMover::advance(const std::shared_ptr<Move>& shared_move) {
       copied += part.copied;
       if (!part.is_complete && !reached) reached = part.of->base_offset();
     }
+    bool has_many_moves = false;
     {
       MutexLock lock(mu_);
+      has_many_moves = moves_.size() > kMaxOpenCopies;
       throttle(std::min(copied - move.copied, kStep));
       move.copied = copied;
       move.lag = missing == ByteCount{0} || !reached ? OffsetDelta{0} : log->log_end_offset() - *reached;
     }
+    if (has_many_moves) TRY(close_copy_files(move.copy));
     if (missing > ByteCount{0} || !request_approval(shared_move)) return true;
     Result<void> moved = logs_.relocate(move.partition, move.directory, move.copy);
     // Appends were faster: once more.

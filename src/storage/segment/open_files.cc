@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <utility>
 
 namespace cordwood::storage {
 
@@ -48,19 +49,65 @@ bool OpenFiles::close(const std::shared_ptr<Holder>& holder) {
   return false;
 }
 
-void OpenFiles::opened(std::weak_ptr<Holder> holder) {
-  bool is_new = true;
-  // Not for ever: where nothing can be closed the bound is exceeded.
-  for (int round = 0; round < 4; ++round) {
+std::size_t OpenFiles::used() const {
+  return ring_.size() + entering_ + kept_.size() + second_files_.load(std::memory_order_relaxed);
+}
+
+void OpenFiles::forget_released() {
+  std::erase_if(kept_, [](const std::weak_ptr<Holder>& holder) { return holder.expired(); });
+}
+
+void OpenFiles::close_excess() {
+  // The bound is exceeded if nothing can be closed. If all segments are in constant use, the last rounds take any.
+  constexpr int kRounds = 6;
+  for (int round = 0; round < kRounds; ++round) {
     std::shared_ptr<Holder> victim;
     {
       MutexLock lock(mu_);
-      if (std::exchange(is_new, false)) ring_.push_back(std::move(holder));
-      if (ring_.size() <= at_most_) return;
-      victim = pick(Visit::spare_used);
+      if (used() + lent_ > at_most_) forget_released();
+      if (used() + lent_ <= at_most_) return;
+      victim = pick(round < kRounds / 2 ? Visit::spare_used : Visit::take_any);
     }
     if (victim) close(victim);
   }
+}
+
+// The holder enters the ring last, so that it is not closed to make space for itself.
+void OpenFiles::opened(std::weak_ptr<Holder> holder) {
+  {
+    MutexLock lock(mu_);
+    ++entering_;
+  }
+  close_excess();
+  MutexLock lock(mu_);
+  --entering_;
+  ring_.push_back(std::move(holder));
+}
+
+void OpenFiles::opened_second_file() {
+  second_files_.fetch_add(1, std::memory_order_relaxed);
+  close_excess();
+}
+
+void OpenFiles::keep(std::weak_ptr<Holder> holder) {
+  std::shared_ptr<Holder> oldest;
+  {
+    MutexLock lock(mu_);
+    kept_.push_back(std::move(holder));
+    const std::size_t max_kept = std::max<std::size_t>(1, (at_most_ - lent_) / 4);
+    if (kept_.size() > max_kept) forget_released();
+    if (kept_.size() <= max_kept) return;
+    oldest = kept_.front().lock();
+    kept_.pop_front();
+  }
+  if (oldest) oldest->close_files();
+}
+
+std::size_t OpenFiles::lend(std::size_t wanted) {
+  MutexLock lock(mu_);
+  const std::size_t unused = at_most_ - std::min(at_most_, used());
+  lent_ = std::min(wanted, std::max(lent_, std::min(unused, at_most_ / 4 * 3)));
+  return lent_;
 }
 
 bool OpenFiles::make_room() {
@@ -87,6 +134,7 @@ void OpenFiles::close_idle(std::size_t at_most_syncs) {
   std::size_t syncs = 0;
   {
     MutexLock lock(mu_);
+    forget_released();
     for (std::size_t i = 0; i < ring_.size();) {
       std::shared_ptr<Holder> holder = ring_[i].lock();
       if (holder && (holder->take_used() || (holder->has_unsynced() && ++syncs > at_most_syncs))) {

@@ -129,6 +129,38 @@ TEST(OpenFiles, NoMoreIdleOnesAreSyncedThanAllowed) {
   EXPECT_EQ(toys.open().size(), 3u);
 }
 
+TEST(OpenFiles, TheBoundHoldsWhenAllAreInConstantUse) {
+  Toys toys(400);
+  for (int i = 0; i < 500; ++i) {
+    for (auto& toy : toys.all) toy->used = true;
+    EXPECT_TRUE(toys.add(true)->open);
+  }
+  EXPECT_EQ(toys.open().size(), 400u);
+}
+
+TEST(OpenFiles, SecondFilesCountAgainstTheBound) {
+  Toys toys(4);
+  for (int i = 0; i < 4; ++i) toys.add();
+  toys.files.opened_second_file();
+  EXPECT_EQ(toys.open().size(), 3u);
+  toys.files.closed_second_file();
+  toys.add();
+  EXPECT_EQ(toys.open().size(), 4u);
+}
+
+TEST(OpenFiles, LendsOnlyUnusedDescriptorsAndKeepsAQuarter) {
+  Toys toys(16);
+  for (int i = 0; i < 6; ++i) toys.add();
+  EXPECT_EQ(toys.files.lend(100), 10u);
+  toys.add();
+  EXPECT_EQ(toys.open().size(), 6u);
+  toys.files.close_idle(0);
+  EXPECT_EQ(toys.files.lend(100), 12u);
+  EXPECT_EQ(toys.files.lend(0), 0u);
+  for (int i = 0; i < 20; ++i) toys.add();
+  EXPECT_EQ(toys.open().size(), 16u);
+}
+
 // --- segments ---
 
 std::vector<std::shared_ptr<PartitionLog>> logs_with_a_batch(LogManager& manager, int count) {

@@ -128,6 +128,7 @@ bool Segment::close_files() {
 // --- Files that another process has deleted ---
 
 void Segment::mark_missing() {
+  files_.detach_ranges(ReadMode::cached_only);
   files_.mark_missing();
   indexes_.mark_missing();
 }

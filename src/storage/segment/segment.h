@@ -152,6 +152,14 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   Result<FileRange> cached_range(FilePosition from, FilePosition end) const {
     return search(ReadMode::cached_only).cached_range(from, end);
   }
+  // Makes a range of this segment give up its descriptor. It then opens the file whenever it is read.
+  void release_descriptor(FileRange& range) const {
+    if (std::shared_ptr<const ByteSource> source = files_.range_source()) range.source = std::move(source);
+  }
+  // Makes such ranges keep the file instead. Call it when the segment leaves its log, before the name of the .log can
+  // pass to another file. With ReadMode::cached_only it opens nothing, and the ranges of a closed file become
+  // unreadable.
+  void detach_ranges(ReadMode mode) { files_.detach_ranges(mode); }
   // See TxnIndex::visit_from().
   Result<void> visit_aborted_from(Offset from, ReadMode mode, const TxnIndex::Visitor& visit) const;
   // The entries of the transaction index.

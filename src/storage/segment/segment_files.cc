@@ -7,6 +7,7 @@
 
 #include "io/memory_file_system.h"
 #include "storage/directory_files.h"
+#include "storage/segment/ranges/range_source.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage::segment_parts {
@@ -206,6 +207,30 @@ Result<std::shared_ptr<io::File>> SegmentFiles::reopen_log() const {
   return file;
 }
 
+std::shared_ptr<const ByteSource> SegmentFiles::range_source() const {
+  if (open_files_ == nullptr || is_stand_in_) return nullptr;
+  const MutexLock lock(handles_mu_);
+  if (range_source_ == nullptr && !are_ranges_detached_) {
+    // The caller holds the segment, which owns this object.
+    range_source_ = std::make_shared<RangeSource>(std::shared_ptr<const SegmentFiles>(holder_.lock(), this));
+  }
+  return range_source_;
+}
+
+void SegmentFiles::detach_ranges(ReadMode mode) {
+  std::shared_ptr<RangeSource> source;
+  {
+    const MutexLock lock(handles_mu_);
+    are_ranges_detached_ = true;
+    source.swap(range_source_);
+  }
+  if (source.use_count() <= 1) return;
+  // A failure only ends the connections that still have to send these ranges. Their clients fetch again.
+  const Result<std::shared_ptr<io::File>> file = log_file(mode);
+  source->detach(file ? *file : nullptr);
+  if (file) open_files_->keep(source);
+}
+
 Result<std::shared_ptr<const TxnIndex>> SegmentFiles::txn_index(ReadMode mode) const {
   if (std::shared_ptr<const TxnIndex> index = open_txn_index()) {
     mark_used();
@@ -220,15 +245,24 @@ Result<std::shared_ptr<TxnIndex>> SegmentFiles::writable_txn_index() {
 }
 
 Result<std::shared_ptr<TxnIndex>> SegmentFiles::reopen_txn_index(io::OpenMode mode) const {
-  note_use();
-  return with_descriptors([&]() -> Result<std::shared_ptr<TxnIndex>> {
+  bool is_new = false;
+  auto opened = with_descriptors([&]() -> Result<std::shared_ptr<TxnIndex>> {
     MutexLock names_lock(names_mu_);
     if (std::shared_ptr<TxnIndex> index = open_txn_index()) return index;
-    std::shared_ptr<TxnIndex> index = TRY(TxnIndex::open(fs_, path_locked(kTxnIndexSuffix), mode));
+    std::unique_ptr<TxnIndex> owned = TRY(TxnIndex::open(fs_, path_locked(kTxnIndexSuffix), mode));
+    std::shared_ptr<TxnIndex> index(owned.release(), [open_files = open_files_](TxnIndex* closed) {
+      std::default_delete<TxnIndex>()(closed);
+      if (open_files) open_files->closed_second_file();
+    });
+    is_new = true;
     MutexLock handles_lock(handles_mu_);
     txn_index_ = index;
     return index;
   });
+  // These come last, because close() leaves the files open while `opened` is held.
+  if (is_new && open_files_) open_files_->opened_second_file();
+  note_use();
+  return opened;
 }
 
 void SegmentFiles::note_txn_index_replaced() {
@@ -255,6 +289,7 @@ bool SegmentFiles::close() {
   registered_.store(false, std::memory_order_release);
   if (!is_stand_in_) log.swap(log_);
   aborted.swap(txn_index_);
+  if (range_source_.use_count() == 1) range_source_.reset();
   return true;
 }
 

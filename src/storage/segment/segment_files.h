@@ -28,6 +28,8 @@
 
 namespace cordwood::storage::segment_parts {
 
+class RangeSource;
+
 class SegmentFiles {
  public:
   // Touches no file. `fs` must outlive the object. If `open_files` is null, idle files stay open.
@@ -84,6 +86,11 @@ class SegmentFiles {
   // Errors: io; not_found if the segment is missing or its file was deleted.
   Result<std::shared_ptr<io::File>> log_file(ReadMode mode = ReadMode::may_wait) const;
   bool is_log_open() const;
+  // A source for ranges of the .log that holds no descriptor (ranges/range_source.h). Null after detach_ranges(), and
+  // for a file that is never closed anyway. It does not wait.
+  std::shared_ptr<const ByteSource> range_source() const;
+  // Hands the .log over to those ranges. With ReadMode::cached_only, they lose a file that is not open.
+  void detach_ranges(ReadMode mode);
   bool has_txn_index() const { return has_txn_index_.load(std::memory_order_acquire); }
   void set_has_txn_index(bool exists) { has_txn_index_.store(exists, std::memory_order_release); }
   // Opens the existing transaction index. It is never created: a reader that outlives its segment must get not_found
@@ -172,6 +179,7 @@ class SegmentFiles {
   mutable Mutex handles_mu_;
   mutable std::shared_ptr<io::File> log_ GUARDED_BY(handles_mu_);
   mutable std::shared_ptr<TxnIndex> txn_index_ GUARDED_BY(handles_mu_);
+  mutable std::shared_ptr<RangeSource> range_source_ GUARDED_BY(handles_mu_);  // this one needs no other lock
 
   std::atomic<int> syncs_in_progress_{0};
   std::atomic<bool> log_dirty_{false};
@@ -181,6 +189,7 @@ class SegmentFiles {
   mutable std::atomic<bool> used_{false};
   mutable std::atomic<bool> registered_{false};  // with open_files_
   bool log_dropped_suffix_ GUARDED_BY(names_mu_) = false;
+  bool are_ranges_detached_ GUARDED_BY(handles_mu_) = false;
   bool is_stand_in_ = false;
   std::atomic<std::int64_t> torn_at_{INT64_MAX};
 

@@ -155,6 +155,14 @@ Result<ByteCount> extend_log_copy(io::FileSystem& fs, const LogCopySource& sourc
   return missing;
 }
 
+Result<void> close_copy_files(LogCopy& copy) {
+  for (LogCopy::Part& part : copy.parts) {
+    if (part.file) TRY(part.file->sync());
+    part.file.reset();
+  }
+  return {};
+}
+
 bool log_copy_has_caught_up(const LogCopySource& source, ByteCount max_bytes, const LogCopy& copy) {
   if (copy.truncations != source.truncations || copy.parts.size() != source.segments.size()) return false;
   for (std::size_t i = 0; i < copy.parts.size(); ++i) {

@@ -52,6 +52,8 @@ struct LogCopySource {
 
 // Copies up to `max_bytes` more, and returns how many bytes are still missing. Errors: io, no_space, not_found.
 Result<ByteCount> extend_log_copy(io::FileSystem& fs, const LogCopySource& source, ByteCount max_bytes, LogCopy& copy);
+// Syncs and closes the files that the copy has open. The next step opens them again. Errors: io, no_space.
+Result<void> close_copy_files(LogCopy& copy);
 // Whether the copy lacks only the end of the active segment, and at most `max_bytes` of it.
 bool log_copy_has_caught_up(const LogCopySource& source, ByteCount max_bytes, const LogCopy& copy);
 // Completes a copy that has caught up, and makes it durable. The log must not change meanwhile. Its active segment is

@@ -6,7 +6,9 @@
 #include <memory>
 #include <utility>
 
+#include "base/resources/descriptor_budget.h"
 #include "storage/health/log_integrity.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
 
@@ -29,6 +31,9 @@ Result<void> LogTruncator::truncate_fully_and_start_at(Offset offset) {
 }
 
 Result<void> LogTruncator::truncate(Offset offset, Extent extent) {
+  // A truncation that fails halfway fails the log, so it does not begin while descriptors are short.
+  constexpr std::size_t kDescriptorsNeeded = 4;
+  TRY(with_room(context_.open_files(), [] { return check_free_descriptors(kDescriptorsNeeded); }));
   Result<void> changed = change_files(offset, extent);
   const bool met_corruption =
       !changed && (changed.error().code == Errc::corrupt || changed.error().code == Errc::unsupported);

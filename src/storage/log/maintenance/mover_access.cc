@@ -45,6 +45,7 @@ Result<void> MoverAccess::move_into(LogCopy& copy, const io::Path& directory, co
   }
   TRY(complete_log_copy(context_.fs(), log, ledger_.snapshots().offsets(), copy));
   SegmentList moved = TRY(open_copied_segments(copy.directory));
+  for (const auto& segment : log.segments) segment->detach_ranges(ReadMode::may_wait);
   TRY(swap_directories(copy, directory, old_becomes));
 
   for (const auto& segment : log.segments) segment->set_directory(old_becomes);
@@ -100,6 +101,7 @@ Result<void> MoverAccess::swap_directories(LogCopy& copy, const io::Path& direct
 Result<void> MoverAccess::rename_directory(const io::Path& to) {
   FilesLock files_lock(segments_.locks());
   AppendLock lock(segments_.locks(), LockHold::across_io);
+  for (const auto& segment : segments_.list()) segment->detach_ranges(ReadMode::may_wait);
   TRY(context_.fs().rename(context_.directory(), to));
   context_.set_directory(to);
   for (const auto& segment : segments_.list()) segment->set_directory(to);

@@ -13,6 +13,7 @@ Result<void> SegmentDeleter::rename_files(const SegmentList& segments, std::span
                                           std::vector<std::string>& new_names) const {
   io::FileSystem& fs = context_.fs();
   for (const auto& segment : segments) {
+    segment->detach_ranges(ReadMode::may_wait);
     std::array<io::Path, kSegmentSuffixes.size()> old_paths;
     std::ranges::transform(kSegmentSuffixes, old_paths.begin(),
                            [&](std::string_view suffix) { return segment->path_of(suffix); });

@@ -11,6 +11,14 @@
 #include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
+namespace {
+
+void release_range_descriptor(const ReadOptions& options, const LogRead& read, FileRange& range) {
+  if (options.range_file == RangeFile::held_open || range.size.value == 0) return;
+  (*read.search.list)[read.segment_index]->release_descriptor(range);
+}
+
+}  // namespace
 
 Result<ReadResult> RepairingReader::read(const ReadOptions& options, LookupTrace* trace) {
   TRY(context_.lifecycle().check_not_failed());
@@ -63,7 +71,9 @@ Result<ReadResult> RepairingReader::read_and_verify(const ReadOptions& options, 
     TRY(reader.resume(read, ReadMode::may_wait));
   }
   if (read.index_is_suspect) context_.listeners().request_repair();
-  return read.result;
+  ReadResult result = read.result;  // a copy, because `read` is verified through the open file
+  release_range_descriptor(options, read, result.range);
+  return result;
 }
 
 Result<bool> RepairingReader::read_if_cached(const ReadOptions& options, LookupTrace* trace, ReadResult& into) const {
@@ -86,6 +96,7 @@ Result<bool> RepairingReader::read_if_cached(const ReadOptions& options, LookupT
   }
   if (trace != nullptr) *trace = std::move(*steps);
   TRY(std::move(found));
+  release_range_descriptor(options, read, read.result.range);
   into = std::move(read.result);
   return true;
 }

@@ -25,6 +25,7 @@ class LogContext {
   ~LogContext();
 
   io::FileSystem& fs() const { return *environment_.fs; }
+  OpenFiles* open_files() const { return environment_.open_files.get(); }  // may be null
   Clock& clock() const { return *environment_.clock; }
   Logger& logger() const { return *environment_.logger; }
   MemoryPool* large_work() const;  // null without a memory budget

@@ -30,6 +30,7 @@ Result<bool> MissingFiles::replace_if_lost(SegmentList& list, std::size_t index)
   const Segment::Loss loss = TRY(segment.find_loss());
   if (loss == Segment::Loss::none) return false;
   if (loss == Segment::Loss::txn_index) {
+    segment.detach_ranges(ReadMode::may_wait);
     list[index] = segment.without_txn_index();
     return true;
   }

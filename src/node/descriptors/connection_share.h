@@ -1,0 +1,14 @@
+// Keeps the connections of a broker within the descriptor budget of its process.
+#pragma once
+
+#include "broker/broker.h"
+#include "net/connection_limits.h"
+
+namespace cordwood::node {
+
+// Adds the budget to `limits`. Connections have a share of their own, and may borrow descriptors that the broker's
+// segments do not use. The result does not refer to `broker`.
+net::ConnectionLimits::Settings within_descriptor_budget(net::ConnectionLimits::Settings limits,
+                                                         broker::Broker& broker);
+
+}  // namespace cordwood::node

@@ -1,0 +1,148 @@
+"""A broker with more partitions, stalled readers or clients than it has file descriptors."""
+
+import contextlib
+import os
+import random
+import socket
+import urllib.request
+from pathlib import Path
+
+import harness
+import pytest
+import wire
+
+LIMIT = 256
+COMPLAINTS = ("Too many open files", "run out of file descriptors", "offline", "ERROR")
+
+pytestmark = pytest.mark.usefixtures("release_binary")  # sanitizers need descriptors of their own
+
+
+@pytest.fixture
+def start_limited(start_broker, monkeypatch):
+    command = harness.Cordwood.command
+    monkeypatch.setattr(harness.Cordwood, "command", lambda self: ["prlimit", f"--nofile={LIMIT}", *command(self)])
+    settings = {"cordwood.inspector.listener": "127.0.0.1:0", "num.network.threads": "2"}
+    return lambda **more: start_broker(settings=settings | more)
+
+
+def open_files(broker):
+    targets = []
+    for link in Path(f"/proc/{broker.pid}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            targets.append(os.readlink(link))
+    return targets
+
+
+def open_segments(broker):
+    return sum("/t-" in target and ".log" in target for target in open_files(broker))
+
+
+def assert_ready(broker):
+    with urllib.request.urlopen(f"http://127.0.0.1:{broker.inspector_port()}/ready", timeout=120) as response:
+        assert response.status == 200
+
+
+def stop_without_complaints(broker):
+    assert broker.stop() == 0
+    assert [word for word in COMPLAINTS if word in broker.output()] == []
+
+
+def fill(connection, partitions, value_bytes):
+    """Writes one batch to each partition in a single request, and returns the batches."""
+    wire.create_topic(connection, "t", partitions, {"retention.ms": "-1"})
+    harness.wait_until(lambda: wire.is_served(connection, "t", partitions - 1), "the topic")
+    # A few different values are enough, and checksums are slow in Python.
+    values = [wire.batch([(b"key", random.Random(seed).randbytes(value_bytes))]) for seed in range(7)]
+    batches = [values[index % len(values)] for index in range(partitions)]
+    data = [{"index": index, "records": batch} for index, batch in enumerate(batches)]
+    request = wire.produce_request("t", 0, b"") | {"topic_data": [{"name": "t", "partition_data": data}]}
+    (topic,) = connection.call("Produce", 7, request)["responses"]
+    assert {partition["error_code"] for partition in topic["partition_responses"]} == {0}
+    return batches
+
+
+def fetch_all(partitions):
+    positions = [{"partition": index, "fetch_offset": 0, "partition_max_bytes": 1 << 20} for index in range(partitions)]
+    return wire.fetch_request("t", 0, 0, max_bytes=50 << 20) | {"topics": [{"topic": "t", "partitions": positions}]}
+
+
+def assert_has_batches(response, batches):
+    (topic,) = response["responses"]
+    assert {partition["error_code"] for partition in topic["partitions"]} == {0}
+    # The broker writes the leader epoch, which ends at byte 16.
+    assert [partition["records"][16:] for partition in topic["partitions"]] == [batch[16:] for batch in batches]
+
+
+def stalled_reader(broker, partitions):
+    reader = wire.Connection(broker.port)
+    reader.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 64 << 10)
+    reader.send("Fetch", 4, fetch_all(partitions))
+    harness.wait_until(reader.has_response, "the start of the response")
+    return reader
+
+
+def test_one_fetch_returns_more_partitions_than_there_are_descriptors(start_limited):
+    broker = start_limited()
+    with wire.Connection(broker.port) as connection:
+        batches = fill(connection, 300, 10)
+        assert_has_batches(connection.call("Fetch", 4, fetch_all(300)), batches)
+    assert open_segments(broker) <= LIMIT // 2
+    stop_without_complaints(broker)
+
+
+@pytest.mark.long
+def test_stalled_readers_hold_no_descriptors(start_limited):
+    broker = start_limited()
+    with contextlib.ExitStack() as stack:
+        connection = stack.enter_context(wire.Connection(broker.port))
+        batches = fill(connection, 500, 30_000)
+        readers = [stack.enter_context(stalled_reader(broker, 500)) for _ in range(24)]
+        assert open_segments(broker) <= LIMIT // 2
+        assert_ready(broker)
+        assert_has_batches(connection.call("Fetch", 4, fetch_all(500)), batches)
+        for partition in range(0, 500, 10):
+            assert wire.produce(connection, "t", partition, batches[0]) == (0, 1)
+        for reader in readers[:3]:
+            assert_has_batches(reader.receive(), batches)
+    stop_without_complaints(broker)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("partitions", [20, 300])
+def test_a_stalled_reader_never_gets_the_records_of_a_later_topic(start_limited, wait_until, partitions):
+    broker = start_limited(**{"log.segment.delete.delay.ms": "0"})
+    value_bytes = 16_000_000 // partitions
+    with wire.Connection(broker.port) as connection:
+        batches = fill(connection, partitions, value_bytes)
+        with stalled_reader(broker, partitions) as reader:
+            assert wire.delete_topic(connection, "t") == 0
+            fill(connection, partitions, value_bytes + 1)
+            assert open_segments(broker) <= LIMIT // 2
+            if partitions == 20:
+                assert_has_batches(reader.receive(), batches)
+            else:  # too many deleted files to keep
+                assert reader.is_closed()
+    wait_until(lambda: not any("-delete" in target for target in open_files(broker)), "the deleted files to be closed")
+    stop_without_complaints(broker)
+
+
+def test_clients_beyond_the_budget_wait_while_the_broker_works(start_limited, wait_until):
+    broker = start_limited()
+    with contextlib.ExitStack() as stack:
+        connection = stack.enter_context(wire.Connection(broker.port))
+        with contextlib.ExitStack() as crowd:
+            for _ in range(LIMIT):
+                crowd.enter_context(socket.create_connection(("127.0.0.1", broker.port), 120))
+                browser = crowd.enter_context(socket.create_connection(("127.0.0.1", broker.inspector_port()), 120))
+                browser.sendall(b"GET / HT")
+            wait_until(lambda: "Raise ulimit -n" in broker.output(), "the warning")
+            late = stack.enter_context(wire.Connection(broker.port))
+            late.send("ApiVersions", 0, {})
+            assert_ready(broker)
+            batches = fill(connection, 60, 10)
+            assert_has_batches(connection.call("Fetch", 4, fetch_all(60)), batches)
+            assert not late.has_response()
+            assert len(open_files(broker)) <= LIMIT - 24
+        assert late.receive()["error_code"] == 0
+    wait_until(lambda: sum("socket" in target for target in open_files(broker)) < 8, "the sockets to be closed")
+    stop_without_complaints(broker)
