@@ -16,6 +16,10 @@ function(cordwood_link_statically program)
     endif()
   endforeach()
 
+  # With these two functions replaced, a program that is built on Debian 12 runs on glibc 2.34.
+  target_sources(${program} PRIVATE ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/older_glibc.cc)
+  target_link_options(${program} PRIVATE LINKER:--wrap=_dl_find_object,--wrap=arc4random)
+
   # Debian 13's LZ4 uses the system's xxHash.
   find_library(CORDWOOD_ARCHIVE_xxhash NAMES libxxhash.a)
   mark_as_advanced(CORDWOOD_ARCHIVE_xxhash)

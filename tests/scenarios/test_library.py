@@ -99,6 +99,15 @@ def test_the_program_needs_only_glibc():
     assert {name for name in needed if not name.startswith("ld-linux")} == {"libc", "libm"}
 
 
+def test_the_program_runs_on_glibc_2_34():
+    """That holds for a build on Debian 12. The headers of a later glibc select new versions of common functions."""
+    own = os.confstr("CS_GNU_LIBC_VERSION")
+    oldest = 34 if own == "glibc 2.36" else int(own.split(".")[1])
+    symbols = re.findall(r"UND (\w+)@GLIBC_2\.(\d+)", run("readelf", "--wide", "--dyn-syms", BINARY))
+    assert symbols and [name for name, version in symbols if int(version) > oldest] == []
+    assert not {"_dl_find_object", "arc4random"} & {name for name, _ in symbols}
+
+
 def test_the_components_split_the_installation(prefix, tmp_path):
     run("cmake", "--install", BINARY.parent, "--prefix", tmp_path, "--component", "runtime")
     assert [path for path in tmp_path.rglob("*") if path.is_file()] == [tmp_path / "bin/cordwood"]
