@@ -10,6 +10,7 @@
 #include "broker/metadata/topic_name.h"
 #include "command/help.h"
 #include "node/cluster/cluster_layout.h"
+#include "security/tls/openssl_version.h"
 #include "server/run_command.h"
 
 namespace cordwood::server {
@@ -190,7 +191,8 @@ std::string version_text() { return CORDWOOD_VERSION; }
 
 std::string version_line() {
   const std::string_view commit = build_commit();
-  return fmt::format("cordwood {} ({})\n", version_text(), commit.empty() ? "unknown commit" : commit);
+  return fmt::format("cordwood {} ({})\nOpenSSL {}\n", version_text(), commit.empty() ? "unknown commit" : commit,
+                     security::openssl_version());
 }
 
 }  // namespace cordwood::server

@@ -54,6 +54,6 @@ const cli::Command& broker_command();
 
 std::string help_text();
 std::string version_text();  // "0.1.0"
-std::string version_line();  // "cordwood 0.1.0 (COMMIT)\n"
+std::string version_line();  // "cordwood 0.1.0 (COMMIT)\nOpenSSL 3.0.17\n"
 
 }  // namespace cordwood::server

@@ -127,7 +127,7 @@ TEST(Program, ShowsHelpAndVersion) {
   EXPECT_THAT(broker.rest(), HasSubstr("--override KEY=VALUE"));
   EXPECT_EQ(broker.wait(), 0);
   Program version({"--version"}, folder.path());
-  EXPECT_THAT(version.rest(), testing::MatchesRegex("cordwood [0-9]+\\.[0-9]+\\.[0-9]+ \\(.+\\)\n"));
+  EXPECT_THAT(version.rest(), testing::MatchesRegex("cordwood [0-9]+\\.[0-9]+\\.[0-9]+ \\(.+\\)\nOpenSSL [0-9]+\\..+\n"));
   EXPECT_EQ(version.wait(), 0);
 }
 

@@ -25,8 +25,10 @@ def test_help_groups_the_commands_that_work(cordwood):
         assert "unknown command" not in done.stderr
 
 
-def test_the_version_names_the_commit(cordwood):
-    assert re.fullmatch(r"cordwood \d+\.\d+\.\d+ \(([0-9a-f]{12}|unknown commit)\)\n", cordwood("--version").stdout)
+def test_the_version_names_the_commit_and_openssl(cordwood):
+    own, openssl = cordwood("--version").stdout.splitlines()
+    assert re.fullmatch(r"cordwood \d+\.\d+\.\d+ \(([0-9a-f]{12}|unknown commit)\)", own)
+    assert re.fullmatch(r"OpenSSL \d+\.\d+\.\d+\S*", openssl)
 
 
 def test_every_listed_command_has_a_man_page(cordwood, tmp_path):
