@@ -31,7 +31,8 @@ def _broker_package(payload: Payload, settings: Settings) -> Path:
     tree = FileTree(settings.mtime)
     tree.add_file("usr/bin/cordwood", payload.binary, 0o755)
     tree.add_file("lib/systemd/system/cordwood.service", FILES / "cordwood.service")
-    tree.add_file("etc/cordwood/server.properties", FILES / "server.properties")
+    # Administrators put passwords here. The postinst script gives the file to the service's group.
+    tree.add_file("etc/cordwood/server.properties", FILES / "server.properties", 0o640)
     # Confluent's packages own /usr/bin/kafka-*, so these names get their own directory at the end of PATH.
     tree.add_file("etc/profile.d/cordwood.sh", FILES / "profile.sh")
     for name in payload.commands.kafka_names:
@@ -86,6 +87,7 @@ def _finish(name: str, tree: FileTree, depends: list[str], payload: Payload, set
         maintainer=settings.maintainer,
         installed_size=sum(len(entry.content) // 1024 + 1 for entry in tree.entries.values()),
         depends=", ".join(depends),
+        static_built_using=", ".join(payload.static_sources),
     )
     tree.add_file("DEBIAN/control", control)
     tree.add_file("DEBIAN/md5sums", "".join(sums))

@@ -44,6 +44,18 @@ def runtime_packages() -> list[str]:
     return sorted(owners(str(Path(run("g++", f"-print-file-name={name}").strip()).resolve()) for name in names))
 
 
+def static_sources(architecture: Architecture, packages: list[str]) -> list[str]:
+    """Returns "SOURCE (= VERSION)" for the source packages of the libraries that a binary contains."""
+    listing = run(
+        "dpkg-query", "--show", "--showformat=${Package} ${source:Package} (= ${source:Version})\n", *packages
+    )
+    # A cross build's libraries were downloaded at another time, so their versions may differ from this machine's.
+    if not architecture.is_native:
+        listing += (SOURCE / f"build/tools/{architecture.debian}-sysroot/.sources").read_text()
+    sources = dict(line.split(maxsplit=1) for line in listing.splitlines())
+    return sorted({sources[package] for package in packages})
+
+
 def root_with(architecture: Architecture, packages: list[str]) -> Path:
     """Returns a directory that holds the files of the packages: / if they are native, or else an unpacked download."""
     if architecture.is_native:

@@ -39,4 +39,14 @@ def interpreter(binary: Path) -> str:
 def minimum_glibc(binary: Path) -> str:
     """Returns the newest glibc version, such as "2.36", from which the binary uses a symbol."""
     versions: list[str] = re.findall(r"Name: GLIBC_([\d.]+)", _readelf("--version-info", binary))
-    return max(versions, key=lambda version: [int(part) for part in version.split(".")])
+    return max(versions, key=_numbers)
+
+
+def symbols_after(binary: Path, glibc: str) -> list[str]:
+    """Returns the symbols, such as "arc4random@GLIBC_2.36", that the binary needs and that this version lacks."""
+    symbols = re.findall(r"UND (\w+@GLIBC_([\d.]+))", _readelf("--dyn-syms", binary))
+    return sorted(symbol for symbol, version in symbols if _numbers(version) > _numbers(glibc))
+
+
+def _numbers(version: str) -> list[int]:
+    return [int(part) for part in version.split(".")]

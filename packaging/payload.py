@@ -11,6 +11,10 @@ import notices
 from build_tree import BuildTree
 from common import PackagingError, run
 
+# Packages that are built on Debian 12 must run on RHEL 9 and Amazon Linux 2023.
+BUILD_GLIBC = "glibc 2.36"
+OLDEST_GLIBC = "2.34"
+
 
 @dataclass(frozen=True)
 class Settings:
@@ -41,6 +45,7 @@ class Payload:
     symbols: Path
     notices: str
     library_packages: list[str]
+    static_sources: list[str]  # The Debian source packages of the code in the binary: "openssl (= 3.0.17-1)".
     commands: CommandFiles
 
     @property
@@ -54,6 +59,10 @@ def check_fit_for_users(build: BuildTree) -> None:
         problems.append(f"needs libraries other than glibc ({', '.join(libraries)})")
     if not build.has_page:
         problems.append("lacks the inspector's page (configure with -DCORDWOOD_PAGE=ON)")
+    # The headers of a later glibc select new versions of common functions, which a build there cannot avoid.
+    if os.confstr("CS_GNU_LIBC_VERSION") == BUILD_GLIBC and (symbols := elf.symbols_after(build.binary, OLDEST_GLIBC)):
+        shown = ", ".join(symbols)
+        problems.append(f"does not run on glibc {OLDEST_GLIBC} (avoid {shown}, or extend cmake/older_glibc.cc)")
     if problems:
         raise PackagingError(f"{build.binary} {' and '.join(problems)}; use --development to package it anyway")
 
@@ -84,9 +93,11 @@ def prepare(build: BuildTree, commands: CommandFiles, scratch: Path) -> Payload:
     shutil.copymode(build.binary, binary)
 
     libraries = dpkg.library_packages(build)
-    collected = notices.of_debian_packages(libraries + dpkg.runtime_packages())
+    contained = libraries + dpkg.runtime_packages()
+    collected = notices.of_debian_packages(contained)
     if build.has_page:
         collected |= notices.of_page()
     text = notices.to_text("The cordwood binary contains code from the following packages.", collected)
     (scratch / notices.FILE_NAME).write_text(text)
-    return Payload(build, scratch, binary, symbols, text, libraries, commands)
+    sources = dpkg.static_sources(build.architecture, contained)
+    return Payload(build, scratch, binary, symbols, text, libraries, sources, commands)

@@ -12,7 +12,7 @@ packages=(
   libfmt-dev libfmt9 libjemalloc-dev liblz4-dev liblz4-1 libre2-dev libsnappy-dev libsnappy1v5 libssl-dev
   libzstd-dev libzstd1 zlib1g-dev zlib1g libcjose-dev libjansson-dev
 )
-[ "$(cat "$sysroot/.complete" 2>/dev/null)" != "${packages[*]}" ] || exit 0
+[ "$(cat "$sysroot/.complete" 2>/dev/null)" != "${packages[*]}" ] || [ ! -f "$sysroot/.sources" ] || exit 0
 
 echo "==> downloading arm64 libraries into build/tools/arm64-sysroot" >&2
 work=$(mktemp -d)
@@ -32,6 +32,10 @@ apt=(apt-get -qq -o APT::Architecture=arm64 -o APT::Architectures=arm64 -o "APT:
 rm -rf "$sysroot"
 mkdir -p "$sysroot"
 for package in "$work"/*.deb; do dpkg-deb --extract "$package" "$sysroot"; done
+# The Debian package records these versions.
+for package in "$work"/*.deb; do
+  dpkg-deb --show --showformat='${Package} ${source:Package} (= ${source:Version})\n' "$package"
+done >"$sysroot/.sources"
 # An absolute link, such as libz.so, would point out of the sysroot.
 find "$sysroot" -type l -lname '/*' -print0 | while IFS= read -r -d '' link; do
   ln -sfr "$sysroot$(readlink "$link")" "$link"

@@ -112,6 +112,8 @@ def test_binary_that_is_unfit_for_users_is_rejected(tmp_path):
     done = subprocess.run(package_command(tmp_path / "out", tree=tmp_path), capture_output=True, text=True)
     assert done.returncode == 1
     assert "other than glibc (libtinfo.so.6) and lacks the inspector's page" in done.stderr
+    if os.confstr("CS_GNU_LIBC_VERSION") == "glibc 2.36":
+        assert "does not run on glibc 2.34 (avoid arc4random@GLIBC_2.36" in done.stderr
     assert not (tmp_path / "out").exists()
 
 
@@ -137,6 +139,16 @@ def test_deb_owns_its_configuration_but_not_the_data(deb):
     assert "/etc/cordwood/server.properties" in (deb / "DEBIAN/conffiles").read_text().split()
     assert not (deb / "var").exists()
     output_of("md5sum", "--check", "--quiet", "DEBIAN/md5sums", cwd=deb)
+
+
+def test_deb_hides_its_configuration_from_other_users(deb):
+    assert (deb / "etc/cordwood/server.properties").stat().st_mode & 0o777 == 0o640
+
+
+def test_deb_names_the_versions_of_the_code_in_the_binary(packages, tarball):
+    sources = dict(re.findall(r"(\S+) \(= (\S+)\)", output_of("dpkg-deb", "-f", packages / DEB, "Static-Built-Using")))
+    assert {"libzstd", "zlib", "glibc"} <= set(sources)
+    assert f"OpenSSL {sources['openssl'].partition('-')[0]}\n" in output_of(tarball / "cordwood", "--version")
 
 
 def test_dev_package_has_the_library_and_its_dependencies(packages):
@@ -219,6 +231,7 @@ def test_documented_glibc_version_is_sufficient(tmp_path):
         binary = unpack(archive, tmp_path) / archive.name.removesuffix(".tar.gz") / "cordwood"
         needed = re.findall(r"GLIBC_2\.(\d+)", output_of("readelf", "--version-info", binary))
         assert max(map(int, needed)) <= documented
+    assert all(f"manylinux_2_{documented}_" in wheel.name for wheel in DIST.glob("*.whl"))
 
 
 @pytest.fixture
@@ -236,6 +249,10 @@ def run_documented(chroot, heading, block=0):
     commands = documented_commands(heading)[block].replace("x86_64", MACHINE).replace("amd64", DEBIAN_MACHINE)
     # The commands run as root, and the answer to each question is yes.
     return chroot.run("bash", "-ec", 'sudo() { "$@"; }\n' + commands, input="y\n").stdout
+
+
+def permissions(chroot):
+    return chroot.run("stat", "--printf=%U:%G %a", "/etc/cordwood/server.properties").stdout
 
 
 @contextlib.contextmanager
@@ -289,6 +306,7 @@ def test_deb_serves_in_a_bare_debian_and_never_removes_data(debian, wait_until, 
     enabled = root / "etc/systemd/system/multi-user.target.wants/cordwood.service"
     run_documented(debian, "Debian package")
     assert enabled.is_symlink() and data.stat().st_uid != 0 and data.stat().st_mode & 0o777 == 0o750
+    assert permissions(debian) == "root:cordwood 640"
     with running_service(debian, wait_until):
         check_round_trip(debian)
         assert "orders" in debian.run("bash", "-lc", "kafka-topics --bootstrap-server localhost:9092 --list").stdout
@@ -303,8 +321,14 @@ def test_deb_serves_in_a_bare_debian_and_never_removes_data(debian, wait_until, 
     # An upgrade keeps the administrator's settings, and does not enable a disabled service.
     configuration.write_text(configuration.read_text() + "num.partitions=2\n")
     enabled.unlink()
+    os.chown(configuration, 0, 0)  # As earlier releases installed it.
+    configuration.chmod(0o644)
     debian.run("dpkg", "--install", f"dist/{DEB}")
     assert "num.partitions=2" in configuration.read_text() and not enabled.is_symlink()
+    assert permissions(debian) == "root:cordwood 640"
+    debian.run("dpkg-statoverride", "--update", "--add", "root", "root", "644", "/etc/cordwood/server.properties")
+    debian.run("dpkg", "--install", f"dist/{DEB}")
+    assert permissions(debian) == "root:root 644"
 
     debian.run("apt", "remove", "-y", "cordwood")
     assert configuration.exists() and not (root / "usr/bin/cordwood").exists()
