@@ -13,6 +13,7 @@
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <boost/asio/ip/v6_only.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
@@ -29,6 +30,7 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "net/address.h"
 #include "net/http/http_stream.h"
 
 namespace cordwood::net {
@@ -482,7 +484,16 @@ Result<void> HttpServer::Impl::bind() {
     endpoint = found.begin()->endpoint();
   }
   const std::string at = fmt::format("{}:{}", wanted, options.address.port);
+  // As for a Kafka listener, a wildcard covers both families. A Kubernetes pod may have only an IPv6 address.
+  const asio::ip::address chosen = endpoint.address();
+  bool both_families = false;
+  if (chosen.is_unspecified()) {
+    const SocketAddress every_address = TRY(resolve("", 0));
+    both_families = every_address.family() == AF_INET6;
+  }
+  if (both_families) endpoint.address(asio::ip::address_v6::any());
   acceptor.open(endpoint.protocol(), error);
+  if (!error && both_families) acceptor.set_option(asio::ip::v6_only(false), error);
   if (!error) acceptor.set_option(tcp::acceptor::reuse_address(true), error);
   if (!error) acceptor.bind(endpoint, error);
   if (!error) acceptor.listen(asio::socket_base::max_listen_connections, error);
@@ -493,7 +504,7 @@ Result<void> HttpServer::Impl::bind() {
   (void)::setsockopt(acceptor.native_handle(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &defer_seconds, sizeof defer_seconds);
   const tcp::endpoint bound = acceptor.local_endpoint(error);
   if (error) return Error{Errc::io, fmt::format("cannot listen on {}", at), error.value()};
-  host = bound.address().to_string();
+  host = chosen.to_string();
   port = bound.port();
   loopback = bound.address().is_loopback();
   return {};
