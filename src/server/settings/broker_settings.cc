@@ -19,6 +19,7 @@
 #include "server/settings/secret_files.h"
 #include "server/settings/setting_list.h"
 #include "server/settings/shell_syntax.h"
+#include "server/settings/unread_settings.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::server {
@@ -26,7 +27,6 @@ namespace {
 
 using broker::Setting;
 
-constexpr ByteCount kMaxPropertiesFileSize{16 * MiB};
 constexpr const char* kDefaultClusterDirectory = "./cordwood-cluster";
 
 bool is_from_variable(const Setting& setting) {
@@ -266,6 +266,7 @@ Result<BrokerSettings> load_broker_settings(const RunBroker& command, const Sett
   BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),
                         has_container_defaults && !chooses_inspector};
   result.config.java_options = find_variable(sources.variables, kJavaOptionsVariable).value_or("");
+  TRY(check_unread_settings(command, sources, result.config));
   // The everyday flags keep the broker on loopback, so the inspector behaves as it does without them.
   if (has_no_settings && !has_container_defaults) result.config.inspector_actions = true;
   if (reads_environment) TRY(choose_cluster_id(sources, settings, result.config, logger));

@@ -166,6 +166,33 @@ TEST_F(LoadBrokerSettings, SecretFilesOfTheImageCountOnlyWithASecuredListener) {
   EXPECT_EQ(config(variables, {.overrides = {{"ssl.key.password", "x"}}}).given.at("ssl.key.password"), "x");
 }
 
+TEST_F(LoadBrokerSettings, SecretFilesTakePrecedenceWhereTheScriptOfTheImageReadsThem) {
+  Variables variables = {{"KAFKA_LISTENERS", "SSL://:9093"},
+                         {"KAFKA_SSL_KEYSTORE_FILENAME", "new.jks"},
+                         {"KAFKA_SSL_KEYSTORE_LOCATION", "/stale.jks"},
+                         {"KAFKA_SSL_TRUSTSTORE_FILENAME", "trust.jks"},
+                         {"KAFKA_SSL_TRUSTSTORE_LOCATION", "/trust.jks"}};
+  write("/etc/kafka/secrets/trust.jks", "");
+  EXPECT_EQ(in_container(variables).given.at("ssl.keystore.location"), "/stale.jks");
+  variables["KAFKA_ADVERTISED_LISTENERS"] = "SSL://localhost:9093";
+  EXPECT_EQ(in_container(variables).given.at("ssl.keystore.location"), "/etc/kafka/secrets/new.jks");
+  EXPECT_EQ(in_container(variables).given.at("ssl.truststore.location"), "/trust.jks");
+  variables["KAFKA_SSL_CLIENT_AUTH"] = "requested";
+  EXPECT_EQ(in_container(variables).given.at("ssl.truststore.location"), "/etc/kafka/secrets/trust.jks");
+}
+
+TEST_F(LoadBrokerSettings, OnlyATrustStoreThatNothingNeedsMayBeMissing) {
+  Variables variables = {{"KAFKA_ADVERTISED_LISTENERS", "SSL://localhost:9093"},
+                         {"KAFKA_SSL_TRUSTSTORE_FILENAME", "trust.jks"},
+                         {"KAFKA_SSL_TRUSTSTORE_CREDENTIALS", "creds"}};
+  EXPECT_FALSE(in_container(variables).given.contains("ssl.truststore.location"));
+  variables["KAFKA_LISTENER_NAME_SSL_SSL_CLIENT_AUTH"] = "required";
+  EXPECT_THAT(load(variables).error().what, HasSubstr("KAFKA_SSL_TRUSTSTORE_CREDENTIALS"));
+  write("/etc/kafka/secrets/creds", "text");
+  variables["KAFKA_SSL_TRUSTSTORE_LOCATION"] = "";
+  EXPECT_EQ(in_container(variables).given.at("ssl.truststore.location"), "/etc/kafka/secrets/trust.jks");
+}
+
 TEST_F(LoadBrokerSettings, TheSecurityVariablesOfAClientChangeNothing) {
   const broker::Config loaded = config({{"KAFKA_SASL_LOGIN_CALLBACK_HANDLER_CLASS", "org.example.Handler"},
                                         {"KAFKA_SSL_KEY_PASSWORD", "a${SECRET}"},

@@ -10,6 +10,7 @@
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/hints/key_suggestion.h"
+#include "broker/configs/security/protection_requests.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
 #include "server/settings/secret_files.h"
@@ -17,14 +18,10 @@
 namespace cordwood::server {
 namespace {
 
+using broker::configs::variable_of_key;
+
 constexpr std::string_view kVariablePrefix = "KAFKA_";
 constexpr std::string_view kLogLevelVariable = "KAFKA_LOG4J_ROOT_LOGLEVEL";
-
-std::string variable_of_key(std::string_view key) {
-  std::string name = to_ascii_upper(key);
-  std::ranges::replace(name, '.', '_');
-  return std::string(kVariablePrefix) + name;
-}
 
 // These variables are not settings themselves, but load_broker_settings() reads them.
 bool is_read_elsewhere(std::string_view name, std::string_view value) {

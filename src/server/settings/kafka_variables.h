@@ -2,6 +2,7 @@
 //
 // The image turns every such variable into a setting, and Kafka ignores the keys that it does not know. Cordwood
 // rejects misspelled keys, so it leaves those variables out here: they often belong to a client, a JVM or Kubernetes.
+// unread_settings.h checks that none of them asks for protection.
 #pragma once
 
 #include <string>

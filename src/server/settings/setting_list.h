@@ -13,6 +13,7 @@ namespace cordwood::server {
 
 using SettingList = std::vector<broker::Setting>;
 
+inline constexpr ByteCount kMaxPropertiesFileSize{16 * MiB};
 inline constexpr std::string_view kOverrideOrigin = "--override";
 
 // Returns the setting in force, or null. Adding a setting invalidates the pointer.

@@ -11,6 +11,7 @@
 #include "base/text/strings.h"
 #include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/security/protection_requests.h"
 #include "broker/configs/setting_messages.h"
 #include "broker/security/listener_settings.h"
 
@@ -120,6 +121,33 @@ Result<void> reject_misspelled_key(const ListenerAddress& listener, std::string_
   return {};
 }
 
+// Nobody can tell what an unknown TLS or SASL key of a secured listener was meant to prevent. The exceptions are common
+// mistakes that protect nothing: a client's key, and the image's variables for the key store.
+Result<void> reject_unknown_security_key(const ListenerAddress& listener, std::string_view name) {
+  constexpr std::string_view kHarmlessKeys[] = {"sasl.mechanism", "ssl.keystore.filename", "ssl.keystore.credentials",
+                                                "ssl.key.credentials", "ssl.truststore.credentials"};
+  const std::string base = "." + to_ascii_lower(name.substr(prefix_of(listener).size()));
+  const bool is_about_security = base.contains(".ssl.") || base.contains(".tls.") || base.contains(".sasl.");
+  const auto is_harmless = [&](std::string_view key) { return base.ends_with(key); };
+  if (!is_secured(listener) || !is_about_security || std::ranges::any_of(kHarmlessKeys, is_harmless)) return {};
+  return Error{Errc::invalid, fmt::format("unknown key '{}' may ask for protection that the listener {} would not "
+                                          "give, so it must be corrected or removed",
+                                          name, listener.name)};
+}
+
+Result<void> reject_unread_protection(const Config& config, const std::string& name, const std::string& value) {
+  const auto reads_it = [&](const ListenerAddress& listener) {
+    const std::string prefix = prefix_of(listener);
+    return name.starts_with(prefix) && find_broker_key(name.substr(prefix.size())) != nullptr;
+  };
+  if (find_broker_key(name) != nullptr || std::ranges::any_of(config.listeners, reads_it)) return {};
+  const std::optional<std::string> key = find_unmet_protection(config, name, value);
+  if (!key || *key == name) return {};
+  const bool is_variable = place_of(config, name).starts_with(" in KAFKA_");
+  return Error{Errc::invalid, fmt::format("key '{}' asks for protection, but the broker reads it only as {}", name,
+                                          is_variable ? variable_of_key(*key) : *key)};
+}
+
 Result<void> check_listener_key(const Config& config, const std::vector<ListenerAddress>& listeners,
                                 const std::string& name, const std::string& value, Logger& logger) {
   const auto listener =
@@ -135,6 +163,7 @@ Result<void> check_listener_key(const Config& config, const std::vector<Listener
   const BrokerKey* key = find_prefixed_key("listener.name.x." + name.substr(prefix_of(*listener).size()));
   if (key == nullptr) {
     TRY(reject_misspelled_key(*listener, name));
+    if (!trim(value).empty()) TRY(reject_unknown_security_key(*listener, name));
     logger.warn("unknown key '{}'{} is ignored", name, place_of(config, name));
     return {};
   }
@@ -226,6 +255,7 @@ Result<void> check_security_settings(const Config& config, Logger& logger) {
   std::vector<ListenerAddress> listeners = config.listeners;
   listeners.push_back(config.controller_listener);
   for (const auto& [name, value] : config.given) {
+    TRY(reject_unread_protection(config, name, value));
     TRY(name.starts_with("listener.name.") ? check_listener_key(config, listeners, name, value, logger)
                                            : check_plugin_class(name, value));
   }

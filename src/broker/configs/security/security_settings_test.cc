@@ -69,6 +69,9 @@ TEST_F(SecuritySettings, RejectsWhatCannotBeHonoured) {
       {sasl + "listener.name.client.ssl.client.atuh=required", "mean 'listener.name.client.ssl.client.auth'"},
       {sasl + "listener.name.client.plain.sasl.jaas.confg=x", "mean 'listener.name.client.plain.sasl.jaas.config'"},
       {sasl + "listener.name.client.principal.builder.class=a.B", "cannot run Java classes"},
+      {sasl + "listener.name.CLIENT.ssl.client.auth=required", "only as listener.name.client.ssl.client.auth"},
+      {sasl + "listener.name.client.ssl.require.certificates=true", "may ask for protection"},
+      {"KAFKA_AUTHORIZER_CLASS_NAME=a.B", "only as authorizer.class.name; change it in s.properties line 1"},
       {"principal.builder.class=a.B", "change it in s.properties line 1"},
       {"client.quota.callback.class=a.B", "cannot run Java classes"},
       {"security.providers=a.B", "cannot run Java classes"},
@@ -89,7 +92,7 @@ TEST_F(SecuritySettings, WarnsAboutProtectionThatIsNotInForce) {
       {"super.users=User:a", "authorizer.class.name is not set"},
       {"listener.name.plaintext.ssl.client.auth=required", "the listener uses PLAINTEXT"},
       {sasl + "ssl.client.auth=required", "set listener.name.client.ssl.client.auth"},
-      {sasl + "listener.name.CLIENT.ssl.client.auth=required", "belongs to no listener"},
+      {sasl + "listener.name.other.ssl.client.auth=required", "belongs to no listener"},
   };
   for (const auto& [text, message] : cases) {
     MemoryLogger logger;
