@@ -19,16 +19,16 @@ class Entry:
 class FileTree:
     """Files, directories and links by relative path. Missing parent directories are added with mode 755.
 
-    Every entry has the modification time `mtime` and group root. The owner is root unless a directory names another.
+    Every entry has the modification time `mtime` and group root. The owner is root unless the entry names another.
     """
 
     def __init__(self, mtime: int) -> None:
         self.mtime = mtime
         self.entries: dict[str, Entry] = {}
 
-    def add_file(self, path: str, content: bytes | str | Path, mode: int = 0o644) -> None:
+    def add_file(self, path: str, content: bytes | str | Path, mode: int = 0o644, uid: int = 0) -> None:
         data = content.read_bytes() if isinstance(content, Path) else content
-        self._add(path, Entry(tarfile.REGTYPE, mode, data.encode() if isinstance(data, str) else data))
+        self._add(path, Entry(tarfile.REGTYPE, mode, data.encode() if isinstance(data, str) else data, uid))
 
     def add_link(self, path: str, target: str) -> None:
         self._add(path, Entry(tarfile.SYMTYPE, 0o777, target.encode()))

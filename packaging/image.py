@@ -19,8 +19,19 @@ FILES = PACKAGING / "container"
 # The user of the apache/kafka image, so that volumes pass between the two images.
 UID = 1000
 # Health checks and init containers written for apache/kafka use bash and the commands of Alpine's BusyBox.
-PACKAGES = ["bash", "busybox", "ca-certificates", "libc6", "libtinfo6", "netcat-traditional"]
-PROGRAMS = ["bash", "busybox", "nc.traditional"]
+PACKAGES = ["bash", "busybox", "ca-certificates", "coreutils", "libc-bin", "libc6", "libtinfo6", "netcat-traditional"]
+PROGRAMS = ["bash", "busybox", "getent", "nc.traditional", "nohup", "printenv"]
+# Start scripts written for apache/kafka call these by name.
+START_SCRIPTS = ["bash-config", "configure", "configureDefaults", "launch", "run"]
+# The files in /opt/kafka/config, which such scripts edit in place. Kafka 3 has its server.properties in kraft/.
+SAMPLES = {
+    "consumer.properties": "client.properties",
+    "kraft/server.properties": "server.properties",
+    "producer.properties": "client.properties",
+    "server.properties": "server.properties",
+}
+# ssl.principal.mapping.rules needs it to change the case of a name that is not ASCII.
+LOCALE = "usr/lib/locale/C.utf8/LC_CTYPE"
 # Group root can write here too, because OpenShift runs a container as an arbitrary user in that group.
 WRITABLE_DIRECTORIES = [
     "etc/kafka",
@@ -29,6 +40,7 @@ WRITABLE_DIRECTORIES = [
     "mnt/shared/config",
     "opt/kafka",
     "opt/kafka/config",
+    "opt/kafka/config/kraft",
     "var/lib/kafka",
     "var/lib/kafka/data",
 ]
@@ -97,12 +109,18 @@ def root_file_system(payload: Payload, settings: Settings) -> FileTree:
     tree.add_file("etc/group", f"root:x:0:\nappuser:x:{UID}:\n")
     tree.add_file("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files dns\n")
     tree.add_file("etc/ssl/certs/ca-certificates.crt", _ca_bundle(debian))
+    tree.add_file(LOCALE, debian / LOCALE)
 
     # Every architecture's BusyBox has the same commands, so the native one can list them.
     for command in run("busybox", "--list").split():
         tree.add_link(f"usr/bin/{command}", "busybox")
     # Debian's BusyBox lacks `nc -z`, which is a common health check.
     tree.add_link("usr/bin/nc", "nc.traditional")
+    # Its shell drops variables with a hyphen or a dot in their names, such as the settings of a listener SSL-EXT.
+    for shell in ("ash", "sh"):
+        tree.add_link(f"usr/bin/{shell}", "bash")
+    tree.add_file("usr/bin/pgrep", FILES / "pgrep.sh", 0o755)
+    tree.add_link("usr/bin/pkill", "pgrep")
     programs = [payload.binary, *(_find(debian, ["bin", "usr/bin"], name) for name in PROGRAMS)]
     for program in programs:
         tree.add_file(f"usr/bin/{program.name}", program, 0o755)
@@ -111,7 +129,10 @@ def root_file_system(payload: Payload, settings: Settings) -> FileTree:
     for name in payload.commands.kafka_names:
         tree.add_link(f"opt/kafka/bin/{name}", "../../../usr/bin/cordwood")
     tree.add_file("usr/bin/container-entrypoint", FILES / "entrypoint.sh", 0o755)
-    tree.add_file("etc/kafka/docker/run", FILES / "run.sh", 0o755)
+    for name in START_SCRIPTS:
+        tree.add_file(f"etc/kafka/docker/{name}", FILES / f"{name}.sh", 0o755)
+    for name, sample in SAMPLES.items():
+        tree.add_file(f"opt/kafka/config/{name}", FILES / sample, 0o664, UID)
     # The entry point of apache/kafka, which some compose files call by name.
     tree.add_link("__cacert_entrypoint.sh", "usr/bin/container-entrypoint")
 

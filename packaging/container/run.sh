@@ -1,9 +1,9 @@
-#!/bin/sh
+#!/bin/bash
 # Starts the broker. The apache/kafka image has its start script at the same path, and compose files call it by name.
-# As there, leading NAME=VALUE arguments set environment variables.
-while :; do
-  case ${1:-} in
-    [!-]*=*) export "${1?}"; shift ;;
-    *) exec /usr/bin/cordwood broker "$@" ;;
-  esac
+# As there, leading NAME=VALUE arguments set environment variables. `export` would reject a name with a hyphen.
+variables=()
+while [[ ${1:-} == [!-]*=* ]]; do
+  variables+=("$1")
+  shift
 done
+exec /usr/bin/env "${variables[@]}" /usr/bin/cordwood broker "$@"

@@ -20,8 +20,9 @@ namespace {
 
 constexpr DurationMs kDefaultHealthTimeout{5'000};
 
-// A container's health check does not get the broker's arguments, so it reads them from the broker's process.
-RunBroker arguments_of_container_broker(io::FileSystem& files) {
+// A container's health check gets neither the broker's arguments nor the variables that a start script exported, so it
+// reads both from the broker's process.
+RunBroker arguments_of_container_broker(io::FileSystem& files, Variables& variables) {
   const Result<std::vector<BrokerProcess>> brokers = running_brokers(files);
   if (!brokers) return {};
   for (const BrokerProcess& process : *brokers) {
@@ -31,6 +32,7 @@ RunBroker arguments_of_container_broker(io::FileSystem& files) {
     if (!command) continue;
     std::string& file = command->properties_file;
     if (!file.empty() && !file.starts_with('/')) file = fmt::format("{}/cwd/{}", process.directory, file);
+    variables = variables_of_process(process.directory).value_or(variables);
     return *std::move(command);
   }
   return {};
@@ -49,12 +51,12 @@ Result<CheckedListener> listener_to_check(const cli::Options& options, cli::Sess
     }
     return CheckedListener{servers.front()};
   }
-  const Variables variables = own_variables();
+  Variables variables = own_variables();
   RunBroker command;
   if (!options.words().empty()) {
     command.properties_file = options.words().front();
   } else if (is_in_container(variables)) {
-    command = arguments_of_container_broker(session.files);
+    command = arguments_of_container_broker(session.files, variables);
   }
   if (options.has("port")) command.port = TRY(parse_port(options.values("port").back()));
   const broker::ListenerAddress listener = TRY(first_client_listener(command, {session.files, variables}));

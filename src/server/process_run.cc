@@ -12,6 +12,7 @@
 #include "node/http/http_settings.h"
 #include "server/lifecycle/service_notify.h"
 #include "server/process.h"
+#include "server/settings/container_defaults.h"
 #include "server/settings/kafka_variables.h"
 #include "storage/manager/log_manager.h"
 
@@ -119,6 +120,7 @@ void ProcessRun::serve_until_stop_request(const std::string& ready_line) {
   // An orphan cannot always be recognized by its parent, but then nobody reads its output.
   const bool is_abandoned = !is_read && command_.ephemeral;
   if (!is_abandoned) notify("READY=1");
+  if (is_in_container(variables_)) log_kafka_ready_phrases(logger_);
   logger_.info("{}: stopping", stop_reason(is_abandoned ? std::nullopt : wait_for_stop_request()));
   notify("STOPPING=1");
   // Before the directory is unlocked, because the next broker writes the same file.

@@ -6,9 +6,11 @@ import json
 import os
 import re
 import shlex
+import shutil
 import ssl
 
 import pytest
+import security_keys as keys
 import yaml
 from chroots import ROOT, Chroot, stop
 from package_testing import (
@@ -66,6 +68,8 @@ init-with-sh:
 OTHER_HEALTH_CHECKS = [
     "nc -z localhost 9092",
     "bash -c 'echo > /dev/tcp/localhost/9092'",
+    "pgrep -f kafka.Kafka && pgrep java && pgrep -x cordwood && ! pgrep -f 'zoo[k]eeper'",
+    "getent hosts broker && nohup printenv PATH",
     "netstat -ltn | grep -q :9092",
     "/opt/kafka/bin/kafka-cluster.sh cluster-id --bootstrap-server localhost:9092",
     "/opt/kafka/bin/kafka-topics.sh --bootstrap-server broker:29092 --list",
@@ -173,7 +177,7 @@ def test_user_owns_the_volume_and_cannot_change_programs(image):
     members = members_of(image.layer)
     assert image.config["User"] == "1000:1000"
     assert [members[path[1:]].uid for path in image.config["Volumes"]] == [1000]
-    files = [member for member in members.values() if member.isfile()]
+    files = [member for name, member in members.items() if member.isfile() and not name.startswith("opt/kafka/config/")]
     assert {(member.uid, member.mode & 0o6022) for member in files} == {(0, 0)}
     assert {port.rpartition(":")[2] + "/tcp" for port in EXAMPLE["ports"]} == set(image.config["ExposedPorts"])
 
@@ -232,10 +236,186 @@ def test_start_script_can_be_called_by_name_with_a_mounted_file(up, tmp_path):
     assert "broker 5 at" in container.run_on_host("kcat", "-L", "-b", "localhost:9999")
 
 
+@pytest.fixture(scope="module")
+def ca(tmp_path_factory):
+    return keys.authority(tmp_path_factory.mktemp("keys"))
+
+
+@pytest.fixture
+def secured(ca, tmp_path):
+    """secured(variables): a service with a key store and a trust store in /etc/kafka/secrets."""
+    secrets = tmp_path / "secrets"
+    secrets.mkdir()
+    for name, settings in (("keystore", ca.server().key_store()), ("truststore", ca.trust_store())):
+        shutil.copyfile(settings[f"ssl.{name}.location"], secrets / f"{name}.pem")
+    output_of("chmod", "-R", "a+rX", secrets)
+    stores = {
+        "KAFKA_SSL_KEYSTORE_TYPE": "PEM",
+        "KAFKA_SSL_KEYSTORE_FILENAME": "keystore.pem",
+        "KAFKA_SSL_TRUSTSTORE_TYPE": "PEM",
+        "KAFKA_SSL_TRUSTSTORE_FILENAME": "truststore.pem",
+    }
+    return lambda variables: {"volumes": ["secrets:/etc/kafka/secrets"], "environment": stores | variables}
+
+
+def is_served(container, ca, client=None):
+    """Whether kcat gets metadata over TLS, with the certificate `client` or without one."""
+    options = {"security.protocol": "SSL", "ssl.ca.location": ca.certificate}
+    if client:
+        options |= {"ssl.certificate.location": client.certificate, "ssl.key.location": client.key}
+    flags = [word for key, value in options.items() for word in ("-X", f"{key}={value}")]
+    # A rejected client retries until its timeout, so the first report of the broker's alert ends it.
+    script = 'grep -m1 -E "1 brokers|certificate required" <(exec kcat "$@" 2>&1); kill $! 2>/dev/null; true'
+    output = container.run_on_host("bash", "-c", script, "bash", "-L", "-m", "60", "-b", "localhost:9092", *flags)
+    assert output, container.output()
+    return "1 brokers" in output
+
+
+HYPHENATED = {"KAFKA_LISTENERS": "SSL-EXT://localhost:9092", "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "SSL-EXT:SSL"}
+DEMAND = "KAFKA_LISTENER_NAME_SSL-EXT_SSL_CLIENT_AUTH"
+
+
+@needs_root
+@pytest.mark.parametrize(
+    ("variables", "start"),
+    [
+        ({DEMAND: "required"}, {}),
+        ({DEMAND: "required"}, {"command": "--topic orders"}),
+        ({DEMAND: "required"}, {"entrypoint": ["/bin/sh", "-c", "true; /etc/kafka/docker/run"]}),
+        ({"KAFKA_listener.name.ssl-ext.ssl.client.auth": "required"}, {"command": "ash -c /etc/kafka/docker/launch"}),
+        ({}, {"command": f"/etc/kafka/docker/run {DEMAND}=required"}),
+    ],
+    ids=["default", "options", "sh", "dots", "argument"],
+)
+def test_variable_with_a_hyphen_reaches_the_broker(variables, start, up, secured, ca):
+    container = up(secured(HYPHENATED | variables) | start)
+    assert is_served(container, ca, ca.client("alice"))
+    assert not is_served(container, ca)
+
+
+@needs_root
+def test_scram_variable_with_hyphens_reaches_the_broker(up):
+    module = "org.apache.kafka.common.security.scram.ScramLoginModule"
+    variables = {
+        "KAFKA_LISTENERS": "EXTERNAL://:9092",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "EXTERNAL:SASL_PLAINTEXT",
+        "KAFKA_SASL_ENABLED_MECHANISMS": "SCRAM-SHA-512",
+        "KAFKA_LISTENER_NAME_EXTERNAL_SCRAM-SHA-512_SASL_JAAS_CONFIG": f"{module} required;",
+    }
+    assert "EXTERNAL_SCRAM-SHA-512_SASL" in up({"environment": variables}).output()
+
+
+@needs_root
+@pytest.mark.parametrize(
+    ("variables", "message"),
+    [
+        ({"KAFKA_CFG_LISTENERS": "SASL_PLAINTEXT://:9092"}, "rename KAFKA_CFG_LISTENERS to KAFKA_LISTENERS"),
+        ({"KAFKA_CLIENT_USERS": "alice"}, "KAFKA_CLIENT_USERS is a variable of Bitnami's image"),
+        ({"kafka.authorizer.class.name": "a.B"}, "rename it to KAFKA_AUTHORIZER_CLASS_NAME"),
+        (
+            {**HYPHENATED, "KAFKA_LISTENER_NAME_SSL__EXT_SSL_CLIENT_AUTH": "required"},
+            "only as KAFKA_LISTENER_NAME_SSL___EXT_SSL_CLIENT_AUTH",
+        ),
+    ],
+)
+def test_protection_that_would_be_ignored_stops_the_start(variables, message, create):
+    container = create({"environment": variables})
+    assert container.process.wait(60) == 1
+    assert message in container.output().splitlines()[-1]
+    assert os.listdir(container.root / "var/lib/kafka/data") == []
+
+
+@needs_root
+def test_secret_files_are_read_as_the_script_of_apache_kafka_reads_them(up, secured, ca):
+    variables = {
+        "KAFKA_ADVERTISED_LISTENERS": "SSL://localhost:9092",
+        "KAFKA_SSL_KEYSTORE_LOCATION": "/stale.jks",
+        "KAFKA_SSL_TRUSTSTORE_CREDENTIALS": "absent",
+    }
+    assert is_served(up(secured(variables)), ca)
+
+
+@needs_root
+def test_mapping_rule_changes_the_case_of_any_letter(up, secured, ca):
+    variables = {
+        "KAFKA_ADVERTISED_LISTENERS": "SSL://localhost:9092",
+        "KAFKA_SSL_CLIENT_AUTH": "required",
+        "KAFKA_SSL_PRINCIPAL_MAPPING_RULES": "RULE:^CN=(.*)$/$1/L",
+    }
+    assert is_served(up(secured(variables)), ca, ca.client("Jürgen"))
+
+
+@needs_root
+def test_testcontainers_sees_a_ready_broker(create, wait_until):
+    """Does what Java's org.testcontainers.kafka.KafkaContainer does."""
+    variables = {
+        "CLUSTER_ID": "4L6g3nShT-eMCtK--X86sw",
+        "KAFKA_LISTENERS": "PLAINTEXT://0.0.0.0:9092,BROKER://0.0.0.0:9093,CONTROLLER://0.0.0.0:9094",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "BROKER:PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
+        "KAFKA_INTER_BROKER_LISTENER_NAME": "BROKER",
+        "KAFKA_PROCESS_ROLES": "broker,controller",
+        "KAFKA_CONTROLLER_LISTENER_NAMES": "CONTROLLER",
+        "KAFKA_NODE_ID": "1",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@localhost:9094",
+        "KAFKA_LOG_FLUSH_INTERVAL_MESSAGES": str(2**63 - 1),
+        "KAFKA_LOG4J_ROOT_LOGLEVEL": "WARN",
+    }
+    wait = "while [ ! -f /tmp/start.sh ]; do sleep 0.1; done; /tmp/start.sh"
+    container = create({"environment": variables, "command": ["sh", "-c", wait]})
+    script = container.root / "tmp/partial"
+    advertised = "PLAINTEXT://localhost:9092,BROKER://broker:9093"
+    script.write_text(f"#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS={advertised}\n/etc/kafka/docker/run\n")
+    script.chmod(0o777)
+    script.rename(container.root / "tmp/start.sh")
+    wait_until(lambda: "Kafka Server started" in container.output(), "Kafka's last line")
+    assert container.output().count("Transitioning from RECOVERY to RUNNING") == 1
+    check_round_trip(container)
+
+
+START_SCRIPTS = {
+    "sourced steps": """
+        . /etc/kafka/docker/bash-config
+        export KAFKA_LISTENERS=PLAINTEXT://localhost:9999
+        . /etc/kafka/docker/configureDefaults
+        . /etc/kafka/docker/configure
+        kafka-storage.sh format --standalone -t "$CLUSTER_ID" -c /opt/kafka/config/server.properties
+        . /etc/kafka/docker/launch
+    """,
+    "edited sample": """
+        set -e
+        cd /opt/kafka
+        sed -i s/9092/9999/g config/kraft/server.properties
+        echo num.partitions=2 >>config/kraft/server.properties
+        id=$(bin/kafka-storage.sh random-uuid)
+        bin/kafka-storage.sh format --standalone -t "$id" -c config/kraft/server.properties
+        exec bin/kafka-server-start.sh config/kraft/server.properties
+    """,
+}
+
+
+@needs_root
+@pytest.mark.parametrize("name", START_SCRIPTS)
+def test_start_script_for_apache_kafka_gives_a_healthy_broker(name, up):
+    container = up({"command": ["bash", "-c", START_SCRIPTS[name], "bash", "an argument of the script"]})
+    check_round_trip(container, address="localhost:9999")
+    assert (container.root / "tmp/kraft-combined-logs/orders-0").is_dir()
+    container.run("pkill", "-f", "kafka.Kafka", check=False)  # The container may end before the command does.
+    assert container.process.wait(120) == 0, container.output()
+
+
+@needs_root
+def test_probes_reach_the_broker_over_ipv6(up):
+    container = up({})
+    if "::1" not in container.run_on_host("ip", "address", "show", "lo"):
+        pytest.skip("the kernel has no IPv6")
+    for host in ("[::1]", "127.0.0.2"):
+        container.run("wget", "-qO-", f"http://{host}:9192/live")
+
+
 @needs_root
 def test_health_checks_fail_without_a_broker(image, create):
     container = create({"command": "sleep 600"})
-    for command in (image.health_check({}), ["sh", "-c", OTHER_HEALTH_CHECKS[0]]):
+    for command in (image.health_check({}), ["sh", "-c", OTHER_HEALTH_CHECKS[0]], ["pgrep", "-f", "kafka.Kafka"]):
         assert container.run(*command, check=False).returncode == 1
 
 

@@ -31,4 +31,9 @@ void add_container_defaults(io::FileSystem& files, SettingList& settings) {
   set_default(settings, "cordwood.inspector.listener", "0.0.0.0:9192");
 }
 
+void log_kafka_ready_phrases(Logger& logger) {
+  logger.write(Severity::info, "for tools that wait for Kafka's log: Transitioning from RECOVERY to RUNNING");
+  logger.write(Severity::info, "for tools that wait for Kafka's log: Kafka Server started");
+}
+
 }  // namespace cordwood::server
