@@ -2,6 +2,7 @@
 
 import pytest
 from cluster import CORDWOOD, KAFKA, Cluster
+from tcp_relay import TcpRelay
 
 pytestmark = [pytest.mark.kafka, pytest.mark.long]
 SETTINGS = {
@@ -44,3 +45,17 @@ def test_a_broker_finds_the_successor_of_a_frozen_or_dead_controller(tmp_path):
         cluster.create_topic("killed")
         cluster.wait_for_full_isrs()
         cluster.brokers[1].stop()
+
+
+def test_requests_go_to_the_controllers_own_endpoint_and_not_through_the_bootstrap_address(tmp_path):
+    with Cluster(tmp_path, [CORDWOOD], settings=SETTINGS) as cluster:
+        broker, controller = cluster.brokers[1], cluster.active_controller()
+        with TcpRelay(controller.port) as balancer:
+            broker.stop()
+            broker.settings["controller.quorum.bootstrap.servers"] = f"127.0.0.1:{balancer.port}"
+            broker.start()
+            cluster.wait_for(lambda: f"own endpoint {controller.address}" in broker.output(), "the own endpoint")
+            balancer.is_open = False
+            cluster.create_topic("direct")
+            assert "keep failing" not in broker.output()
+            broker.stop()

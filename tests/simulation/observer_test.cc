@@ -5,6 +5,7 @@
 #include <cerrno>
 
 #include "broker/metadata/log/metadata_log.h"
+#include "broker/metadata/observer/active_controller.h"
 #include "broker/metadata/observer/metadata_observer.h"
 #include "broker/metadata/observer/remote_controller_channel.h"
 #include "cluster_testing.h"
@@ -192,6 +193,58 @@ TEST_F(ObserverTest, CallsLeaveAFrozenControllerEvenIfTheMetadataThreadIsStuck) 
   metadata_thread_is_stuck_ = false;
   run_for(100);
   EXPECT_EQ(observer_->applied_offset(), quorum_.end().value - 1);
+}
+
+TEST_F(ObserverTest, RequestsGoToTheLeadersOwnEndpointAndNotToASharedName) {
+  config_.controllers = {{{}, "controller", 100}};
+  quorum_.routes[100] = 1;
+  start();
+  quorum_.routes[100] = 2;
+  std::vector<ControllerLane> served;
+  for (const ControllerLane lane : {ControllerLane::heartbeat, ControllerLane::alter_partition,
+                                    ControllerLane::directories, ControllerLane::forwarding}) {
+    call_controller<protocol::BrokerHeartbeatResponse>(*channel_, lane, protocol::BrokerHeartbeatRequest(),
+                                                       DurationMs{1'000}, [&served, lane](const HeartbeatReply& reply) {
+                                                         if (reply) served.push_back(lane);
+                                                       });
+  }
+  run_for(200);
+  EXPECT_EQ(served.size(), 4);
+  EXPECT_EQ(observer_->active_controller().status().address, "controller:1");
+}
+
+TEST_F(ObserverTest, TheBootstrapAddressServesIfTheLeadersEndpointLeadsElsewhere) {
+  config_.controllers = {{{}, "controller", 100}};
+  quorum_.routes = {{100, 1}, {1, 3}};
+  quorum_.nodes[3] = Health::other_cluster;
+  start();
+  std::optional<HeartbeatReply> reply;
+  send_heartbeat(reply);
+  run_for(100);
+  EXPECT_TRUE(reply && *reply);
+  EXPECT_EQ(fatal_, "");
+  EXPECT_EQ(observer_->active_controller().status().address, "controller:100");
+}
+
+TEST_F(ObserverTest, RequestsThatKeepFailingAreReportedAndStartASearch) {
+  config_.controllers = {{{}, "controller", 1}, {{}, "controller", 100}};
+  quorum_.routes[100] = 1;
+  start();
+  quorum_.routes[1] = 2;  // The fetcher's open connection still leads to node 1.
+  std::optional<HeartbeatReply> reply;
+  send_heartbeat(reply);
+  run_for(2'000);
+  EXPECT_EQ(observer_->active_controller().status().problem, "");
+  bool was_reported = false;
+  for (int step = 0; step < 500 && !reply; ++step) {
+    run_for(10);
+    was_reported =
+        was_reported || observer_->active_controller().status().problem == "controller:1 is not the active controller";
+  }
+  EXPECT_TRUE(was_reported);
+  EXPECT_TRUE(logger_.contains("Requests to the active controller keep failing"));
+  EXPECT_TRUE(reply && *reply);
+  EXPECT_EQ(observer_->active_controller().status().problem, "");
 }
 
 TEST_F(ObserverTest, ATransactionTakesEffectAtItsEndOrNotAtAll) {

@@ -28,6 +28,8 @@ class ScriptedQuorum final : public protocol::ClientLoop {
   explicit ScriptedQuorum(ManualClock& clock) : clock_(clock), executor_(std::make_unique<ManualExecutor>(clock)) {}
 
   std::map<std::uint16_t, Health> nodes{{1, Health::up}, {2, Health::up}, {3, Health::up}};
+  // Ports whose new connections lead to another node, as a load balancer's or a shared name's do.
+  std::map<std::uint16_t, std::uint16_t> routes;
   std::uint16_t leader = 1;
   std::int32_t epoch = 1;
   std::vector<ByteVector> batches;
@@ -65,7 +67,7 @@ class ScriptedQuorum final : public protocol::ClientLoop {
   void stop() override { executor_ = std::make_unique<ManualExecutor>(clock_); }
   std::unique_ptr<protocol::ClientConnection> connect(protocol::NodeAddress address,
                                                       std::string /*client_id*/) override {
-    return std::make_unique<Connection>(*this, address.port);
+    return std::make_unique<Connection>(*this, routes.contains(address.port) ? routes.at(address.port) : address.port);
   }
 
  private:

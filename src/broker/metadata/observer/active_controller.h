@@ -22,14 +22,15 @@ using ApiVersionRanges = std::map<std::int16_t, VersionRange>;  // by API key
 
 class ActiveController {
  public:
-  // The last node that responded as the quorum's leader. It stays after a failure, until another node has responded so.
+  // Where requests go: an address at which the quorum's leader has responded, if possible its own endpoint. It stays
+  // after a failure, until another node has responded as the leader.
   const std::optional<protocol::NodeAddress>& address() const { return address_; }
   // The leader epoch of that response, or 0.
   std::int32_t epoch() const { return epoch_; }
   // Why the active controller cannot be reached; empty while it responds.
   const std::string& problem() const { return problem_; }
 
-  // A copy of the above for monitoring.
+  // A copy of the above for monitoring. Its `problem` also covers failing requests.
   struct Status {
     std::optional<NodeId> id;
     std::string address;
@@ -37,7 +38,9 @@ class ActiveController {
   };
   Status status() const {
     const MutexLock lock(mu_);
-    return status_;
+    Status status = status_;
+    if (status.problem.empty() && !request_problems_.empty()) status.problem = request_problems_.begin()->second;
+    return status;
   }
 
   std::optional<VersionRange> versions_of(std::int16_t api_key) const {
@@ -61,6 +64,30 @@ class ActiveController {
     }
     if (on_found_) on_found_();
   }
+  // The same leader has responded at `address` too, which later requests should use.
+  void set_address(const protocol::NodeAddress& address) {
+    address_ = address;
+    const MutexLock lock(mu_);
+    status_.address = address.to_string();
+  }
+
+  // `callback` runs for each report_failing_requests().
+  void on_failing_requests(std::function<void(const std::string& cause)> callback) {
+    on_failing_requests_ = std::move(callback);
+  }
+  // The requests of `lane` keep failing, although the fetcher gets responses.
+  void report_failing_requests(ControllerLane lane, const std::string& cause) {
+    {
+      const MutexLock lock(mu_);
+      request_problems_[lane] = cause;
+    }
+    if (on_failing_requests_) on_failing_requests_(cause);
+  }
+  void clear_failing_requests(ControllerLane lane) {
+    const MutexLock lock(mu_);
+    request_problems_.erase(lane);
+  }
+
   void set_problem(std::string problem) {
     problem_ = problem;
     const MutexLock lock(mu_);
@@ -72,9 +99,11 @@ class ActiveController {
   std::atomic<std::int32_t> epoch_ = 0;
   std::string problem_;
   std::function<void()> on_found_;
+  std::function<void(const std::string&)> on_failing_requests_;
   mutable Mutex mu_;
   ApiVersionRanges versions_ GUARDED_BY(mu_);
   Status status_ GUARDED_BY(mu_);
+  std::map<ControllerLane, std::string> request_problems_ GUARDED_BY(mu_);
 };
 
 }  // namespace cordwood::broker::metadata

@@ -21,14 +21,18 @@ void ControllerCandidates::set_voters(const std::vector<Voter>& voters) {
   }
 }
 
-void ControllerCandidates::set_named_leader(NodeId id, const std::optional<NodeAddress>& address) {
+std::optional<NodeAddress> ControllerCandidates::endpoint_of(NodeId id, const std::optional<NodeAddress>& named) const {
   const auto address_in = [id](const std::vector<ControllerAddress>& nodes) -> std::optional<NodeAddress> {
     const auto found = std::ranges::find_if(nodes, [id](const ControllerAddress& node) { return node.id == id; });
     return found == nodes.end() ? std::nullopt : std::optional<NodeAddress>({found->host, found->port});
   };
   // controller.quorum.voters says how this broker reaches the node, which may differ from what the node advertises.
-  named_leader_ = address_in(configured_);
-  if (!named_leader_) named_leader_ = address ? address : address_in(voters_);
+  if (std::optional<NodeAddress> configured = address_in(configured_)) return configured;
+  return named ? named : address_in(voters_);
+}
+
+void ControllerCandidates::set_named_leader(NodeId id, const std::optional<NodeAddress>& address) {
+  named_leader_ = endpoint_of(id, address);
   named_leader_is_untried_ = named_leader_.has_value();
 }
 

@@ -24,6 +24,8 @@ class ControllerCandidates {
   void set_voters(const std::vector<Voter>& voters);
   // A controller named `id` as the leader. `address` is absent if it did not say where that node is.
   void set_named_leader(NodeId id, const std::optional<protocol::NodeAddress>& address);
+  // Returns the address that leads only to this node, as opposed to a bootstrap name. `named` is from a response.
+  std::optional<protocol::NodeAddress> endpoint_of(NodeId id, const std::optional<protocol::NodeAddress>& named) const;
   // Prefers all other addresses until `until`. A frozen node costs a whole timeout each time that it is tried.
   void avoid(const protocol::NodeAddress& address, MonotonicNs until) { avoided_until_[address] = until; }
 

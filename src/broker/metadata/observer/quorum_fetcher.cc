@@ -23,6 +23,7 @@ constexpr DurationMs kUncommittedFetchWait{25};
 constexpr DurationMs kProbeInterval{500};
 constexpr DurationMs kMaxQuorumBackoff{250};
 constexpr DurationMs kUnusableResponseBackoff{1'000};
+constexpr DurationMs kEndpointProbeInterval{60'000};
 constexpr DurationMs kFirstSearchWarning{3'000};
 constexpr DurationMs kSearchWarningInterval{30'000};
 
@@ -45,6 +46,16 @@ Report read_leader_report(const Response& response, const Topics& topics) {
   return report;
 }
 
+// Only the leader of the request's cluster and epoch responds to a fetch without an error.
+template <class Report>
+Result<void> check_leader_response(Result<protocol::ResponseBody> body, std::int16_t version) {
+  if (!body) return body.error();
+  const auto reply = TRY(protocol::decode_reply<protocol::FetchResponse>(std::move(*body), version));
+  const ErrorCode error = read_leader_report<Report>(reply.message, reply.message.responses).error;
+  if (error == ErrorCode::NONE) return {};
+  return Error{Errc::io, std::string(describe_node_error(error))};
+}
+
 }  // namespace
 
 QuorumFetcher::QuorumFetcher(const Clock& clock, Logger& logger, protocol::ClientLoop& loop,
@@ -58,6 +69,7 @@ QuorumFetcher::QuorumFetcher(const Clock& clock, Logger& logger, protocol::Clien
       target_(candidates_.next(std::nullopt, clock.monotonic())) {}
 
 void QuorumFetcher::start() {
+  controller_.on_failing_requests([this](const std::string& cause) { on_failing_requests(cause); });
   controller_.set_problem(fmt::format("no controller has responded at {}", candidates_.to_string()));
   send();
 }
@@ -123,7 +135,7 @@ void QuorumFetcher::call(Request request, std::int16_t min_version, DurationMs t
                      .done = std::move(done)});
 }
 
-void QuorumFetcher::fetch(Purpose purpose) {
+protocol::FetchRequest QuorumFetcher::fetch_request(Purpose purpose) const {
   DurationMs wait = purpose == Purpose::probe ? DurationMs{0} : kQuorumFetchWait;
   if (position_.high_watermark < position_.end_offset &&
       controller_.versions_of(protocol::FetchRequest::kApiKey).value_or(VersionRange()).max <
@@ -143,6 +155,12 @@ void QuorumFetcher::fetch(Purpose purpose) {
   partition.last_fetched_epoch = position_.last_epoch;
   partition.replica_directory_id = options_.directory_id;
   partition.high_watermark = position_.high_watermark.value;
+  return request;
+}
+
+void QuorumFetcher::fetch(Purpose purpose) {
+  protocol::FetchRequest request = fetch_request(purpose);
+  const DurationMs wait{request.max_wait_ms};
   call<protocol::FetchResponse>(
       std::move(request), kMinQuorumFetchVersion, DurationMs{options_.request_timeout.value + wait.value},
       [this, purpose](protocol::Reply<protocol::FetchResponse> reply) { on_fetch(std::move(reply), purpose); });
@@ -225,18 +243,68 @@ bool QuorumFetcher::accept(const LeaderReport& report) {
   if (report.leader) leader_ = report.leader;
   failures_ = 0;
   other_cluster_.clear();
-  if (controller_.address() != target_ || controller_.epoch() != epoch_ || !controller_.problem().empty()) {
+  if (found_at_ != target_ || controller_.epoch() != epoch_ || !controller_.problem().empty()) {
     logger_.info("The active controller is {}at {}, in epoch {}", leader_ ? fmt::format("node {} ", *leader_) : "",
                  target_.to_string(), epoch_);
+    found_at_ = target_;
+    endpoint_probe_.reset();
+    next_endpoint_probe_ = MonotonicNs{0};
     controller_.set_found(target_, leader_, epoch_, connection_->versions());
   }
+  if (leader_ && !endpoint_probe_ && clock_.monotonic() >= next_endpoint_probe_) {
+    const std::optional<protocol::NodeAddress> own = candidates_.endpoint_of(*leader_, report.address);
+    if (own && own != controller_.address() && !own->host.empty() && own->port != 0) probe_own_endpoint(*own);
+  }
   return true;
+}
+
+// From here, the endpoint may lead nowhere or to another cluster. A fetch shows that without changing anything.
+void QuorumFetcher::probe_own_endpoint(const protocol::NodeAddress& endpoint) {
+  next_endpoint_probe_ = clock_.monotonic() + to_ns(kEndpointProbeInterval);
+  endpoint_probe_ =
+      std::make_unique<ControllerConnection>(clock_, loop_, endpoint, fmt::format("raft-client-{}", options_.node_id));
+  endpoint_probe_->send({.api_key = protocol::FetchRequest::kApiKey,
+                         .versions = {kMinQuorumFetchVersion, protocol::FetchRequest::kMaxVersion},
+                         .timeout = options_.request_timeout,
+                         .encode = [request = fetch_request(Purpose::probe)](
+                                       std::int16_t version) { return protocol::encode_body(request, version); },
+                         .done = [this](Result<protocol::ResponseBody> body,
+                                        std::int16_t version) { on_own_endpoint_probed(std::move(body), version); }});
+}
+
+void QuorumFetcher::on_own_endpoint_probed(Result<protocol::ResponseBody> body, std::int16_t version) {
+  const protocol::NodeAddress endpoint = endpoint_probe_->address();
+  endpoint_probe_.reset();
+  const Result<void> verdict = check_leader_response<LeaderReport>(std::move(body), version);
+  if (verdict) {
+    has_logged_endpoint_failure_ = false;
+    logger_.info("Requests go to the active controller's own endpoint {}", endpoint.to_string());
+    controller_.set_address(endpoint);
+  } else if (!std::exchange(has_logged_endpoint_failure_, true)) {
+    logger_.info("The active controller does not respond at its own endpoint {} ({}), so requests go to {}",
+                 endpoint.to_string(), verdict.error().message(), target_.to_string());
+  }
+}
+
+void QuorumFetcher::on_failing_requests(const std::string& cause) {
+  if (stopped_) return;
+  if (const MonotonicNs now = clock_.monotonic(); now >= next_request_warning_) {
+    next_request_warning_ = now + to_ns(kSearchWarningInterval);
+    logger_.warn(
+        "Requests to the active controller keep failing: {}. The broker looks for the controller again. Check "
+        "that it can reach each controller at that controller's advertised listener",
+        cause);
+  }
+  // A search would start the download of a snapshot again.
+  if (failures_ > 0 || download_) return;
+  in_flight_ = false;
+  try_next_controller(cause);
 }
 
 void QuorumFetcher::on_rejection(const LeaderReport& report) {
   if (report.error == ErrorCode::INCONSISTENT_CLUSTER_ID) return on_other_cluster();
   const std::string node = target_.to_string();
-  if (report.error == ErrorCode::UNKNOWN_LEADER_EPOCH && epoch_is_from_local_log_ && controller_.address() == target_) {
+  if (report.error == ErrorCode::UNKNOWN_LEADER_EPOCH && epoch_is_from_local_log_ && found_at_ == target_) {
     // This node has just committed the broker's registration, so it is no stale leader.
     stopped_ = true;
     return options_.on_fatal(

@@ -2,6 +2,10 @@
 //
 // The fetcher never pauses. While its sink is not ready, because the broker has not registered yet or the metadata
 // thread is busy, it sends a probe twice a second: a fetch whose records it ignores. So ActiveController stays current.
+//
+// A bootstrap name may lead each new connection to another controller. So the fetcher also probes the leader's own
+// endpoint, and gives that to ActiveController once the leader has responded there.
+//
 // Thread safety: create it anywhere, use it on the control loop, and destroy it after that loop has stopped.
 #pragma once
 
@@ -24,6 +28,7 @@
 #include "protocol/error_code.h"
 
 namespace cordwood::protocol {
+struct FetchRequest;
 struct FetchResponse;
 struct FetchSnapshotResponse;
 }  // namespace cordwood::protocol
@@ -79,6 +84,7 @@ class QuorumFetcher {
   template <class Response, class Request>
   void call(Request request, std::int16_t min_version, DurationMs timeout,
             std::function<void(protocol::Reply<Response>)> handle);
+  protocol::FetchRequest fetch_request(Purpose purpose) const;
   void fetch(Purpose purpose);
   void on_fetch(protocol::Reply<protocol::FetchResponse> reply, Purpose purpose);
   void fetch_snapshot(const Download& download);
@@ -87,6 +93,9 @@ class QuorumFetcher {
 
   // Returns whether the response came from the leader. If it did not, the next attempt has been arranged.
   bool accept(const LeaderReport& report);
+  void probe_own_endpoint(const protocol::NodeAddress& endpoint);
+  void on_own_endpoint_probed(Result<protocol::ResponseBody> body, std::int16_t version);
+  void on_failing_requests(const std::string& cause);
   void on_rejection(const LeaderReport& report);
   void on_other_cluster();
   void try_next_controller(const std::string& cause);
@@ -101,6 +110,10 @@ class QuorumFetcher {
 
   protocol::NodeAddress target_;
   std::unique_ptr<ControllerConnection> connection_;  // to `target_`
+  std::optional<protocol::NodeAddress> found_at_;     // the last `target_` at which a leader has responded
+  std::unique_ptr<ControllerConnection> endpoint_probe_;
+  MonotonicNs next_endpoint_probe_{0};
+  bool has_logged_endpoint_failure_ = false;
   bool in_flight_ = false;
   bool stopped_ = false;
   TimerId timer_ = 0;
@@ -110,6 +123,7 @@ class QuorumFetcher {
   bool epoch_is_from_local_log_ = false;
   int failures_ = 0;  // since the last response from a leader
   MonotonicNs next_warning_;
+  MonotonicNs next_request_warning_{0};
   std::set<protocol::NodeAddress> other_cluster_;
 
   bool sink_is_ready_ = false;

@@ -3,6 +3,9 @@
 // It works as soon as the observer is open, and runs on the control loop alone, so a slow metadata thread cannot delay
 // it.
 //
+// If the requests of a lane keep getting NOT_CONTROLLER or cannot connect, it reports that to ActiveController, and the
+// observer looks for the controller again.
+//
 // Thread safety: safe for all threads. Stop the control loop before destroying the channel.
 #pragma once
 
