@@ -49,6 +49,19 @@ std::string complete(const Image& image, std::int8_t type, const std::string& na
   return outcome_text(outcomes.at(0));
 }
 
+// Kafka stores these.
+TEST(IncrementalAlterConfigs, RejectsANewPlaceholderInASecuritySetting) {
+  const std::string users = "listener.name.a.plain.sasl.jaas.config";
+  Image image = cluster();
+  for (const std::string& key : {users, std::string("listener.name.a.ssl.keystore.password")}) {
+    const std::string outcome = incremental(image, kBroker, "1", {{key, kSet, "${x} ${vault:path:key}"}});
+    EXPECT_TRUE(outcome.starts_with("42 " + key + " has a placeholder")) << outcome;
+  }
+  image.configs[{ResourceType::broker, "1"}][users] = "${env:A}";
+  EXPECT_EQ(incremental(image, kBroker, "1", {{"max.connections", kSet, "9"}}), "0 - [max.connections=9]");
+  EXPECT_EQ(incremental(image, kBroker, "1", {{users, kDelete, kNull}}), "0 - [-" + users + "]");
+}
+
 TEST(IncrementalAlterConfigs, AnswersAsKafkaDoes) {
   struct Case {
     std::int8_t type;

@@ -8,6 +8,8 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/text/log_escape.h"
+#include "broker/configs/security/dynamic_placeholders.h"
 #include "broker/security/listener_settings.h"
 #include "broker/security/tls/reload_checks.h"
 #include "security/tls/stores/store_loader.h"
@@ -82,6 +84,9 @@ Result<ListenerContexts> ListenerContextBuilder::build(const TlsListener& listen
   const security::Settings settings = settings_of(listener, configs);
   const security::Environment environment{fs_, clock_, logger};
   ListenerContexts contexts{tls_configs_of(configs, listener), nullptr, nullptr};
+  for (const auto& [resource, values] : contexts.configs) {
+    for (const auto& [key, value] : values) TRY(broker::configs::reject_dynamic_placeholder(key, value));
+  }
   if (!listener.is_served) {
     contexts.client = TRY(TlsContext::for_client(settings, environment));
     return contexts;
@@ -104,7 +109,14 @@ Result<ListenerContexts> ListenerContextBuilder::build_first(const TlsListener& 
 Result<ListenerContexts> ListenerContextBuilder::build_at_startup(const TlsListener& listener,
                                                                   const BrokerConfigs& configs, Logger& logger) const {
   Result<ListenerContexts> wanted = build_first(listener, configs, logger);
-  if (wanted || tls_configs_of(configs, listener).empty()) return wanted;
+  if (tls_configs_of(configs, listener).empty()) return wanted;
+  if (wanted) {
+    for (const auto& [resource, values] : wanted->configs) {
+      for (const auto& [key, value] : values)
+        logger.info("listener {} uses the dynamic setting {}", listener.name, escape_for_log(key));
+    }
+    return wanted;
+  }
   struct Fallback {
     std::string_view dropped;
     bool (*keeps)(std::string_view key);
