@@ -25,7 +25,6 @@ STATIC_ONLY = {
     "listener.security.protocol.map",
     "num.network.threads",
     "num.recovery.threads.per.data.dir",
-    "num.replica.fetchers",
 }
 TOPIC_DEFAULTS_SECTION = "Defaults for topics"
 TYPE_NAMES = {"int16": "short", "int32": "int", "int64": "long", "float64": "double", "class_name": "class"}

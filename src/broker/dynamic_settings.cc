@@ -12,6 +12,7 @@
 #include "broker/configs/config_value.h"
 #include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/security/dynamic_placeholders.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
 #include "broker/configs/topic_config_keys.h"
@@ -28,6 +29,7 @@ constexpr const char* kConnectionRateSetting = "max.connection.creation.rate";
 constexpr const char* kProducerIdExpirationKey = "producer.id.expiration.ms";
 constexpr const char* kPartitionVerificationKey = "transaction.partition.verification.enable";
 constexpr const char* kMinIsrKey = "min.insync.replicas";
+constexpr const char* kReplicaFetchersKey = "num.replica.fetchers";
 constexpr const char* kLogMoveRateKey = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 // In order of precedence.
@@ -76,6 +78,12 @@ std::optional<std::string_view> reason_for_no_effect(const Config& config, const
                                                      const std::string& name) {
   if (admits_no_connection(config, image, name)) return "it would lock out every client permanently; set it above 0";
   if (is_for_listener_without_tls(config, name)) return "the broker has no such listener that uses TLS";
+  for (const metadata::ConfigResource& resource : dynamic_resources_of(config)) {
+    const auto found = image.config(resource).find(name);
+    if (found != image.config(resource).end() && !configs::reject_dynamic_placeholder(name, found->second)) {
+      return "Cordwood resolves placeholders only in static settings";
+    }
+  }
   if (is_applied_dynamically(name)) return std::nullopt;
   if (is_read_at_startup(name)) return "it is read when the broker starts; restart the broker to apply it";
   const configs::BrokerKey* key = configs::find_broker_key(name);
@@ -148,7 +156,13 @@ std::optional<std::int64_t> log_move_rate(const Config& config, const metadata::
   return std::nullopt;
 }
 
+std::int32_t replica_fetcher_count(const Config& config, const metadata::Image& image) {
+  const auto value = configs::dynamic_broker_value(config, image, kReplicaFetchersKey);
+  return std::max(value ? static_cast<std::int32_t>(value->integer) : config.num_replica_fetchers, 1);
+}
+
 bool is_applied_dynamically(std::string_view key) {
+  if (key == kReplicaFetchersKey) return true;
   for (const char* own :
        {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey, kProducerIdExpirationKey,
         kPartitionVerificationKey, "group.consumer.assignment.interval.ms", "group.consumer.assignor.offload.enable",

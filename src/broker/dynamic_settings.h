@@ -37,6 +37,9 @@ bool is_partition_verification_enabled(const Config& config, const metadata::Ima
 // Returns the replica.alter.log.dirs.io.max.bytes.per.second in force, if there is one.
 std::optional<std::int64_t> log_move_rate(const Config& config, const metadata::Image& image);
 
+// Returns the num.replica.fetchers in force, which is at least 1.
+std::int32_t replica_fetcher_count(const Config& config, const metadata::Image& image);
+
 // Whether a dynamic value of this key takes effect.
 bool is_applied_dynamically(std::string_view key);
 

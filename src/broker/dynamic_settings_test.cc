@@ -74,9 +74,8 @@ TEST(DynamicSettings, OnlyProvidersListenersAndThreadCountsNeedTheFile) {
     }
     if (!is_applied_dynamically(key.name)) only_from_file.push_back(key.name);
   }
-  EXPECT_THAT(only_from_file,
-              ElementsAre("config.providers", "listeners", "listener.security.protocol.map", "num.network.threads",
-                          "num.replica.fetchers", "num.recovery.threads.per.data.dir"));
+  EXPECT_THAT(only_from_file, ElementsAre("config.providers", "listeners", "listener.security.protocol.map",
+                                          "num.network.threads", "num.recovery.threads.per.data.dir"));
 }
 
 }  // namespace

@@ -69,6 +69,7 @@ void ReplicaFetcher::for_each_status(const std::function<void(const FollowerStat
 void ReplicaFetcher::apply(const Update& update) {
   const bool has_moved = std::exchange(target_, update.target).address != update.target.address;
   for (const FollowerKey& key : update.removed) partitions_.remove(key);
+  if (update.on_removed) update.on_removed();
   for (const FollowerAssignment& assignment : update.assigned) partitions_.assign(assignment);
   if (has_moved || partitions_.empty()) disconnect();
   // The controller has just named this leader, so it is probably reachable.

@@ -33,6 +33,8 @@ class ReplicaFetcher {
     Target target;
     std::vector<FollowerKey> removed;
     std::vector<FollowerAssignment> assigned;
+    // Optional. Runs on the loop once the fetcher no longer touches the logs of `removed`.
+    std::function<void()> on_removed;
   };
 
   // `context` and `counters` must outlive the fetcher. `index` tells the fetchers of one leader apart.

@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
+#include <iterator>
 #include <map>
 #include <utility>
 
 #include "base/resources/memory_budget.h"
 #include "broker/broker.h"
+#include "broker/dynamic_settings.h"
 #include "broker/replication/follower/replica_fetcher.h"
 
 namespace cordwood::broker {
@@ -57,17 +60,28 @@ class ReplicaFetchers::Impl {
   struct Slot {
     std::unique_ptr<ReplicaFetcher> fetcher;
     ReplicaFetcher::Update pending;
+    std::uint64_t updates_sent = 0;
   };
   struct Assigned {
     FetcherId fetcher;
     LeaderEpoch leader_epoch;
+  };
+  // A removal that its fetcher has not applied yet. Within one leader epoch, only one thread may append to a log, so no
+  // other fetcher gets the partition until then.
+  struct Release {
+    Assigned from;
+    std::uint64_t update = 0;  // the number of the fetcher's update that carries it
+    bool is_awaited = false;
   };
 
   void apply(const std::shared_ptr<const metadata::Image>& image) REQUIRES(mu_) {
     if (is_stopped_) return;
     const std::shared_ptr<const metadata::Image> before = std::exchange(image_, image);
     const bool was_shutting_down = std::exchange(is_shutting_down_, is_in_controlled_shutdown(*image));
-    const bool checks_all = std::exchange(has_unassigned_, false) || was_shutting_down != is_shutting_down_;
+    const bool is_resized = update_fetcher_count(*image);
+    const bool has_released = std::exchange(has_released_, false);
+    const bool checks_all =
+        std::exchange(has_unassigned_, false) || was_shutting_down != is_shutting_down_ || is_resized || has_released;
     // Images share the topics that did not change.
     for (const auto& [id, old] : before->topics_by_id) {
       const std::shared_ptr<const metadata::TopicState> topic = image->topic(id);
@@ -84,8 +98,32 @@ class ReplicaFetchers::Impl {
       const ReplicaFetcher::Target target = target_of(*image, id.leader);
       if (target == slot.pending.target && slot.pending.assigned.empty() && slot.pending.removed.empty()) continue;
       slot.pending.target = target;
+      ++slot.updates_sent;
+      if (!slot.pending.removed.empty()) {
+        slot.pending.on_removed = [this, fetcher = id, update = slot.updates_sent] { on_removed(fetcher, update); };
+      }
       slot.fetcher->update(std::exchange(slot.pending, {.target = target}));
     }
+  }
+
+  // Returns whether the number has changed.
+  bool update_fetcher_count(const metadata::Image& image) REQUIRES(mu_) {
+    const std::int32_t before = std::exchange(fetcher_count_, replica_fetcher_count(context_.config, image));
+    if (before == 0 || before == fetcher_count_) return false;
+    context_.logger.info("num.replica.fetchers has changed from {} to {}", before, fetcher_count_);
+    return true;
+  }
+
+  void on_removed(const FetcherId& fetcher, std::uint64_t update) {
+    MutexLock lock(mu_);
+    for (auto at = releases_.begin(); at != releases_.end();) {
+      const Release& release = at->second;
+      const bool is_done = release.from.fetcher == fetcher && release.update <= update;
+      if (is_done && release.is_awaited) has_released_ = true;
+      at = is_done ? releases_.erase(at) : std::next(at);
+    }
+    const std::shared_ptr<const metadata::Image> current = image_;
+    if (has_released_) apply(current);
   }
 
   bool is_in_controlled_shutdown(const metadata::Image& image) const {
@@ -116,16 +154,21 @@ class ReplicaFetchers::Impl {
     const FollowerKey key{topic.id, partition};
     if (!should_follow(state)) return unassign(key);
     const LeaderEpoch leader_epoch{state.leader_epoch};
+    TopicPartition name{topic.name, partition};
+    const std::size_t index = std::hash<TopicPartition>{}(name) % static_cast<std::size_t>(fetcher_count_);
+    const FetcherId id{*state.leader, static_cast<int>(index)};
     if (const auto known = assigned_.find(key); known != assigned_.end()) {
-      if (known->second.fetcher.leader != *state.leader) {
+      if (known->second.fetcher != id) {
         unassign(key);
       } else if (known->second.leader_epoch == leader_epoch) {
         return;
       }
     }
-    TopicPartition name{topic.name, partition};
-    const auto count = static_cast<std::size_t>(std::max(context_.config.num_replica_fetchers, 1));
-    const FetcherId id{*state.leader, static_cast<int>(std::hash<TopicPartition>{}(name) % count)};
+    if (const auto held = releases_.find(key); held != releases_.end()) {
+      Release& release = held->second;
+      release.is_awaited = release.from.leader_epoch == leader_epoch && release.from.fetcher != id;
+      if (release.is_awaited) return;
+    }
     Slot* const slot = find_or_start(id);
     if (slot == nullptr) return;
     assigned_[key] = {id, leader_epoch};
@@ -133,7 +176,11 @@ class ReplicaFetchers::Impl {
   }
 
   void unassign(const FollowerKey& key) REQUIRES(mu_) {
-    if (const auto known = assigned_.extract(key)) fetchers_.at(known.mapped().fetcher).pending.removed.push_back(key);
+    const auto known = assigned_.extract(key);
+    if (!known) return;
+    Slot& slot = fetchers_.at(known.mapped().fetcher);
+    slot.pending.removed.push_back(key);
+    releases_[key] = {known.mapped(), slot.updates_sent + 1};
   }
 
   Slot* find_or_start(const FetcherId& id) REQUIRES(mu_) {
@@ -173,7 +220,10 @@ class ReplicaFetchers::Impl {
   mutable Mutex mu_;
   std::shared_ptr<const metadata::Image> image_ GUARDED_BY(mu_) = std::make_shared<metadata::Image>();
   std::map<FollowerKey, Assigned> assigned_ GUARDED_BY(mu_);
+  std::map<FollowerKey, Release> releases_ GUARDED_BY(mu_);
   std::map<FetcherId, Slot> fetchers_ GUARDED_BY(mu_);
+  std::int32_t fetcher_count_ GUARDED_BY(mu_) = 0;  // for each leader; 0 before the first image
+  bool has_released_ GUARDED_BY(mu_) = false;       // a partition that waited for its old fetcher can be assigned
   bool is_shutting_down_ GUARDED_BY(mu_) = false;
   bool has_unassigned_ GUARDED_BY(mu_) = false;  // a fetcher could not be started
   bool is_retry_scheduled_ GUARDED_BY(mu_) = false;

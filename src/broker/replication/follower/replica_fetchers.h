@@ -1,7 +1,8 @@
 // Replicates every partition that this broker follows from its leader.
 //
 // There are up to num.replica.fetchers fetchers for each leader. Each has a loop and a connection of its own, so a slow
-// leader or disk delays only the partitions of that fetcher. Design: docs/contributing/internals/cluster.md.
+// leader or disk delays only the partitions of that fetcher. A dynamic change of that number moves partitions between
+// the fetchers at once. Design: docs/contributing/internals/cluster.md.
 //
 // Thread safety: safe for all threads, but on_image() must not run concurrently with itself.
 #pragma once

@@ -274,6 +274,40 @@ TEST_F(ReplicaFetchersTest, SpreadsPartitionsOverTheFetchersOfALeader) {
   EXPECT_EQ(request().topics.at(0).partitions.size(), 2u);
 }
 
+TEST_F(ReplicaFetchersTest, ADynamicNumberOfFetchersAppliesAtOnce) {
+  follow(4);
+  const auto resize = [&](const char* count) {
+    image.configs[{metadata::ResourceType::broker, ""}] = {{"num.replica.fetchers", count}};
+    publish();
+    network.executor.run_ready();
+  };
+  resize("2");
+  ASSERT_EQ(network.outstanding[2].size(), 2U);
+  EXPECT_EQ(network.outstanding[2].at(1).client_id, "broker-1-fetcher-1");
+  EXPECT_EQ(fetchers->totals().partitions, 4);
+  // The first fetcher still gets records for the partitions that it has given up.
+  respond({records({batch(0, 5)}, 1, 0), records({batch(0, 5)}, 1, 1), records({batch(0, 5)}, 1, 2),
+           records({batch(0, 5)}, 1, 3)});
+  const auto moved = request().topics.at(0).partitions;
+  ASSERT_EQ(moved.size(), 2U);
+  for (const auto& one : moved) EXPECT_EQ(log(one.partition).log_end_offset(), Offset{0});
+
+  resize("1");
+  ASSERT_EQ(network.outstanding[2].size(), 1U);
+  EXPECT_EQ(network.outstanding[2].at(0).client_id, "broker-1-fetcher-0");
+  EXPECT_EQ(fetchers->totals().partitions, 4);
+}
+
+TEST_F(ReplicaFetchersTest, APartitionMovesOnlyAfterItsOldFetcherHasReleasedIt) {
+  follow(4);
+  image.configs[{metadata::ResourceType::broker, "1"}] = {{"num.replica.fetchers", "2"}};
+  network.rejects_loops = true;  // shows each attempt to start the second fetcher
+  fetchers->on_image(std::make_shared<const metadata::Image>(image));
+  EXPECT_FALSE(world.logger.contains("cannot start fetching"));
+  network.executor.run_ready();
+  EXPECT_TRUE(world.logger.contains("cannot start fetching"));
+}
+
 TEST_F(ReplicaFetchersTest, ThrottlesOnlyReplicasThatLag) {
   image.configs[{metadata::ResourceType::broker, "1"}] = {{"follower.replication.throttled.rate", "10"}};
   image.configs[{metadata::ResourceType::topic, "t"}] = {{"follower.replication.throttled.replicas", "*"}};
