@@ -186,12 +186,14 @@ struct Config {
 
   // Where each key of `given` was written, such as "server.properties line 3", for messages. A key may be missing.
   std::map<std::string, std::string> origins;
-  // The value of KAFKA_OPTS. Its -D options can name the JAAS file and the URLs that OAUTHBEARER may use.
+  // The value of KAFKA_OPTS. Its -D options can name the JAAS file, a trust store or a proxy, and limit TLS.
   std::string java_options;
   DurationMs authentication_timeout_ms{30'000};  // cordwood.authentication.timeout.ms
   ByteCount scrub_bytes_per_second{4 * MiB};     // cordwood.scrub.bytes.per.second
   ByteCount max_memory_bytes{0};                 // cordwood.max.memory.bytes; 0 derives it from the process's limits
   ByteCount queued_max_request_bytes{-1};
+  // The environment variables with JVM options, such as JAVA_TOOL_OPTIONS, by name. `java_options` replaces KAFKA_OPTS.
+  std::map<std::string, std::string> java_variables;
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning

@@ -25,6 +25,21 @@ Settings Settings::with_prefix(std::string_view prefix) const {
   return result;
 }
 
+Settings Settings::starting_with(std::string_view prefix) const {
+  Settings result;
+  for (const auto& entry : entries_) {
+    if (entry.first.starts_with(prefix)) result.entries_.insert(entry);
+  }
+  return result;
+}
+
+std::vector<std::string> Settings::keys() const {
+  std::vector<std::string> keys;
+  keys.reserve(entries_.size());
+  for (const auto& [key, entry] : entries_) keys.push_back(key);
+  return keys;
+}
+
 std::optional<std::string_view> Settings::find(std::string_view key) const {
   const auto found = entries_.find(key);
   if (found == entries_.end()) return std::nullopt;

@@ -40,6 +40,10 @@ class Settings {
   // the key as it was written.
   Settings with_prefix(std::string_view prefix) const;
 
+  // Returns only the keys that start with `prefix`, unchanged.
+  Settings starting_with(std::string_view prefix) const;
+  std::vector<std::string> keys() const;
+
   // Absent if the key is not set. The view lives until this object changes.
   std::optional<std::string_view> find(std::string_view key) const;
   // The trimmed value, as Kafka reads it, or `fallback` if the key is not set.

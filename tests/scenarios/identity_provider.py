@@ -152,6 +152,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         credentials = basic and base64.b64decode(basic.removeprefix("Basic ")).decode()
         status, text = self.server.provider.respond(Request(self.path, credentials, dict(urllib.parse.parse_qsl(body))))
         self.send_response(status)
+        if status // 100 == 3:
+            self.send_header("Location", text)
         self.send_header("Content-Type", "application/json")
         self.send_header("Transfer-Encoding", "chunked")
         self.end_headers()
@@ -170,7 +172,8 @@ class IdentityProvider:
     """Serves `keys` at `jwks_url`, and tokens that the first key signs at `token_url`.
 
     `tls` is a server's ssl.SSLContext. A test may change `keys` and `lifetime`, read `requests`, and set `interfere`
-    to a function that returns a (status, body) in place of the normal response, or None.
+    to a function that returns a (status, body) in place of the normal response, or None. The body of a redirect is its
+    location.
     """
 
     def __init__(self, keys, tls=None):
@@ -201,7 +204,7 @@ class IdentityProvider:
         return response
 
     def _normal_response(self, request):
-        if request.path == "/jwks":
+        if request.path.endswith("/jwks"):
             return 200, key_set(*self.keys)
         if assertion := request.form.get("assertion") or request.form.get("client_assertion"):
             # A test that cares about the signature calls SigningKey.verified().

@@ -280,6 +280,14 @@ def test_a_dynamic_key_set_url_must_be_allowed(tmp_path, keys, is_listed):
         assert ("only static URLs are allowed" in broker.output()) != is_listed
 
 
+def test_a_key_set_behind_a_redirect(tmp_path, keys):
+    with IdentityProvider([keys.ES384]) as front, IdentityProvider([keys.ES256]) as back:
+        front.interfere = lambda _: (301, back.jwks_url)
+        listeners = {"WEB": "SASL_PLAINTEXT"}
+        with running(secured_broker("cordwood", tmp_path, listeners, front.broker_properties("web"))) as broker:
+            assert outcome(broker, "WEB", keys.ES256.token()) == "User:alice"
+
+
 HANDLER = "listener.name.web.oauthbearer.sasl.server.callback.handler.class"
 
 

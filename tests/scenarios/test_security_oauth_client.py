@@ -10,6 +10,7 @@ import harness
 import pytest
 import security_keys
 from identity_provider import LOGIN_MODULE, PACKAGE, IdentityProvider, SigningKey, java_option
+from tcp_relay import TcpRelay
 from token_client import BROKERS, running, secured_broker
 
 ASSERTION = "sasl.oauthbearer.assertion"
@@ -41,9 +42,9 @@ def provider(site):
 
 @pytest.fixture
 def list_topics(site, tmp_path):
-    """list_topics(properties, kind="cordwood", listener="SIGNED"): the exit code and output of kafka-topics."""
+    """list_topics(properties, kind="cordwood", listener="SIGNED", options=""): kafka-topics' exit code and output."""
 
-    def run(properties, kind="cordwood", listener="SIGNED"):
+    def run(properties, kind="cordwood", listener="SIGNED", options=""):
         file = tmp_path / "client.properties"
         file.write_text(security_keys.properties_text({k: v for k, v in properties.items() if v is not None}))
         command = [harness.binary(), "kafka-topics"]
@@ -52,7 +53,8 @@ def list_topics(site, tmp_path):
             command = [*harness.JAVA, java_option(properties.get(TOKEN_URL, "")), files]
             command += ["-cp", os.path.join(harness.kafka_libs(), "*"), "org.apache.kafka.tools.TopicCommand"]
         command += ["--list", "--bootstrap-server", f"127.0.0.1:{site.ports[listener]}", "--command-config", file]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+        env = {**os.environ, "JAVA_TOOL_OPTIONS": options}
+        done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False, env=env)
         assert "Sanitizer" not in done.stderr, done.stderr
         return done.returncode, done.stdout + done.stderr
 
@@ -146,6 +148,51 @@ def test_an_assertion_from_a_file_over_https(site, list_topics, tmp_path):
     with IdentityProvider([site.key], authority.server().server_context()) as provider:
         assert_succeeds(list_topics({**provider.client_properties("app", trust), f"{ASSERTION}.file": str(file)}))
     assert provider.requests[0].form["client_assertion"] == assertion
+
+
+@pytest.mark.parametrize("kind", BROKERS)
+def test_a_redirect_on_the_same_server_keeps_the_credentials(provider, list_topics, kind):
+    provider.interfere = lambda request: (307, "moved/token") if request.path == "/token" else None
+    assert_succeeds(list_topics(provider.client_properties("alice"), kind))
+    assert [request.path for request in provider.requests] == ["/token", "/moved/token"]
+
+
+def test_credentials_follow_no_redirect_to_another_server(site, provider, list_topics):
+    with IdentityProvider([site.key]) as other:
+        provider.interfere = lambda _: (307, other.token_url)
+        assert "another server would get the credentials" in list_topics(provider.client_properties("alice"))[1]
+        provider.interfere = lambda _: (302, other.token_url)
+        listed = java_option(provider.token_url)
+        assert "add that URL to" in list_topics(provider.client_properties("alice"), options=listed)[1]
+        assert other.requests == []
+        listed = java_option(provider.token_url, other.token_url)
+        assert "status 401" in list_topics(provider.client_properties("alice"), options=listed)[1]
+        assert [(request.credentials, request.form) for request in other.requests] == [(None, {})]
+    provider.interfere = lambda _: (302, "/token")
+    assert "redirected the request 20 times" in list_topics(provider.client_properties("alice"))[1]
+
+
+@pytest.mark.parametrize("kind", BROKERS)
+@pytest.mark.parametrize("scheme", ["http", "https"])
+def test_the_jvms_proxy_and_trust_store(site, list_topics, tmp_path, scheme, kind):
+    authority = security_keys.authority(tmp_path)
+    store = authority.trust_store("JKS")["ssl.truststore.location"]
+    tls = authority.server().server_context() if scheme == "https" else None
+    with IdentityProvider([site.key], tls) as provider, TcpRelay(provider.server.server_port, is_proxy=True) as proxy:
+        properties = provider.client_properties("alice")
+        options = f"-Djavax.net.ssl.trustStore={store} -D{scheme}.proxyHost=127.0.0.1 -D{scheme}.proxyPort={proxy.port}"
+        assert_succeeds(list_topics(properties, kind, options=f"{options} -Dhttp.nonProxyHosts="))
+        expected = f"CONNECT 127.0.0.1:{proxy.target_port}" if tls else f"POST {provider.token_url}"
+        assert proxy.requests == [expected]
+        if kind == "kafka":
+            return
+        assert_succeeds(list_topics(properties, options=options))
+        assert proxy.requests == [expected]
+        if tls:
+            proxy.tunnel_status = 407
+            once = {**properties, "sasl.login.retry.backoff.max.ms": "0"}
+            _, output = list_topics(once, options=f"{options} -Dhttp.nonProxyHosts=")
+            assert f"the proxy 127.0.0.1:{proxy.port}: it rejected the tunnel with the HTTP status 407" in output
 
 
 def test_a_token_from_a_file(site, provider, list_topics, tmp_path):

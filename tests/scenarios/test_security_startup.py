@@ -168,13 +168,40 @@ def test_dynamic_sasl_settings_apply_from_the_next_start_and_cannot_prevent_it(c
         arguments = ["--command-config", write(tmp_path / "client.properties", client), "--alter", "--broker", "1"]
         arguments += ["--add-config-file", write(tmp_path / "change.properties", {key: value})]
         with BrokerProcess(tmp_path, file) as broker:
-            cordwood("configs", "--bootstrap-server", f"127.0.0.1:{ports_of(broker)['SASL_PLAINTEXT']}", *arguments)
+            address = f"127.0.0.1:{ports_of(broker)['SASL_PLAINTEXT']}"
+            cordwood("configs", "--bootstrap-server", address, *arguments)
+            write(tmp_path / "change.properties", {key: f'{PLAIN_MODULE} required user_bob="${{file:users:bob}}";'})
+            rejected = cordwood("configs", "--bootstrap-server", address, *arguments, check=False)
+            assert rejected.returncode == 1 and "has a placeholder" in rejected.stdout + rejected.stderr
         assert password not in broker.output()
         return broker.output()
 
     assert "restart the broker" in restart_and_set("static", f'{PLAIN_MODULE} required user_dynamic="{password}";')
-    assert "ERROR" not in restart_and_set("dynamic", f"broken {password}")
+    output = restart_and_set("dynamic", f"broken {password}")
+    assert "ERROR" not in output and f"{key} replaces the static one" in output
     assert "the dynamic SASL settings are skipped" in restart_and_set("static", users[key])
+
+
+@pytest.mark.parametrize("variable", ["KAFKA_OPTS", "JAVA_TOOL_OPTIONS"])
+def test_the_jvms_trust_store_replaces_the_systems_bundle(variable, ca, certificate, cordwood, tmp_path):
+    public, store = keys.authority(tmp_path, "Public CA"), ca.trust_store("JKS")
+    options = f'-Djavax.net.ssl.trustStore="{store["ssl.truststore.location"]}"'
+    options += f" -Djavax.net.ssl.trustStorePassword={store['ssl.truststore.password']}"
+    variables = {variable: options, "SSL_CERT_FILE": str(public.certificate)}
+    listener = {"listeners": "SSL://127.0.0.1:0", "ssl.client.auth": "required", **certificate.key_store()}
+    file = write(tmp_path / "server.properties", {**base_settings(tmp_path), **listener})
+    with BrokerProcess(tmp_path, file, env=variables) as broker:
+        assert "WARN" not in broker.output()
+        for issuer, code in ((ca, 0), (public, 1)):
+            client = write(tmp_path / "client", {"security.protocol": "SSL", **issuer.client("a").key_store()})
+            arguments = ["--bootstrap-server", f"127.0.0.1:{ports_of(broker)['SSL']}", "--command-config", client]
+            assert (
+                cordwood("topics", "--list", *arguments, env=environment(**variables), check=False).returncode == code
+            )
+    revocation = {variable: f"{options} -Dcom.sun.net.ssl.checkRevocation=true"}
+    stopped = cordwood(file, env=environment(**revocation), check=False)
+    assert stopped.returncode != 0 and f"checkRevocation ({variable})" in stopped.stderr
+    assert store["ssl.truststore.password"] not in broker.output() + stopped.stderr
 
 
 def test_a_listener_on_which_nobody_can_log_in_gets_a_warning(tmp_path):

@@ -8,6 +8,7 @@
 #include "broker/config.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/metadata/image.h"
+#include "security/java_options.h"
 #include "security/oauth/oauth_settings.h"
 #include "security/sasl/jaas_lookup.h"
 
@@ -54,6 +55,12 @@ std::string listener_prefix(std::string_view listener_name) {
   return fmt::format("listener.name.{}.", to_ascii_lower(listener_name));
 }
 
+void add_java_options(const Config& config, security::Settings& settings) {
+  security::JavaVariables variables = config.java_variables;
+  if (!config.java_options.empty()) variables["KAFKA_OPTS"] = config.java_options;
+  security::add_java_variables(settings, variables);
+}
+
 security::Settings broker_settings(const Config& config, const metadata::Image* image) {
   security::Settings settings;
   for (const auto& [key, value] : config.given) {
@@ -63,7 +70,7 @@ security::Settings broker_settings(const Config& config, const metadata::Image* 
   if (const auto file = config.given.find(kOwnJaasFileKey); file != config.given.end()) {
     settings.set(std::string(security::kJaasFileKey), file->second, "from " + settings.describe(kOwnJaasFileKey));
   }
-  security::add_java_options(settings, config.java_options);
+  add_java_options(config, settings);
   if (image == nullptr) return settings;
   add_dynamic_settings(config, *image, "", settings);
   add_dynamic_settings(config, *image, std::to_string(config.node_id.value), settings);

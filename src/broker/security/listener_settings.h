@@ -2,7 +2,7 @@
 //
 // A dynamic value of this broker takes precedence over a cluster-wide one, and that over server.properties. After that,
 // a key with the prefix "listener.name.<name in lower case>." takes precedence over the same key without it. Kafka's
-// defaults are not filled in. The -D options of Config::java_options count as static settings.
+// defaults are not filled in. The -D options of the JVM's variables count as static settings.
 //
 // Thread safety: pure functions.
 #pragma once
@@ -21,6 +21,9 @@ struct Image;
 
 // Returns "listener.name.<name in lower case>.".
 std::string listener_prefix(std::string_view listener_name);
+
+// Adds the -D options of Config::java_options and Config::java_variables.
+void add_java_options(const Config& config, security::Settings& settings);
 
 // Returns the settings of the whole broker. Keys with a listener prefix keep it. A null `image` gives only the static
 // settings.

@@ -1,5 +1,7 @@
 #include "broker/security/security.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <optional>
 #include <string_view>
@@ -8,10 +10,12 @@
 #include "base/log.h"
 #include "broker/config.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/security/dynamic_placeholders.h"
 #include "broker/security/acl/standard_authorizer.h"
 #include "broker/security/authentication/authenticator.h"
 #include "broker/security/listener_settings.h"
 #include "broker/security/quotas/client_quotas.h"
+#include "broker/security/startup_checks.h"
 #include "broker/security/tls/listener_tls.h"
 #include "broker/security/tokens/delegation_tokens.h"
 
@@ -47,10 +51,9 @@ std::optional<security::ScramAccount> find_token_account(const DelegationTokens&
       {.user = std::move(token->owner), .is_token_authenticated = true, .expires = token->expires}};
 }
 
-bool has_dynamic_sasl_settings(const Config& config, const metadata::Image& image) {
-  return std::ranges::any_of(
-      image.config({metadata::ResourceType::broker, std::to_string(config.node_id.value)}),
-      [](const auto& setting) { return setting.first.contains("sasl.") || setting.first.contains("reauth"); });
+Result<void> reject_stored_placeholders(const metadata::ConfigValues& stored) {
+  for (const auto& [name, value] : stored) TRY(configs::reject_dynamic_placeholder(name, value));
+  return {};
 }
 
 }  // namespace
@@ -65,19 +68,11 @@ Result<std::shared_ptr<Security>> Security::open(const Config& config, const sec
   if (!options.serves_clients) self->empty_config_ = std::make_unique<const Config>();
   const Config& served = self->empty_config_ ? *self->empty_config_ : config;
 
+  TRY(reject_settings_in_java_options(served));
   TRY(self->open_authorizer(config, environment, registry, std::move(options.authorizer)));
   self->tls_ = TRY(ListenerTls::open(served, options.stored_image, environment, io));
   self->tokens_ = TRY(DelegationTokens::open(served, environment));
-  const Result<void> opened = self->open_authenticator(served, options.stored_image, environment, registry);
-  if (!opened) {
-    if (options.stored_image == nullptr || !has_dynamic_sasl_settings(served, *options.stored_image)) {
-      return opened.error();
-    }
-    // A dynamic setting can only be corrected on a running broker.
-    TRY(self->open_authenticator(served, nullptr, environment, registry));
-    environment.logger.error("{}; the dynamic SASL settings are skipped until they are corrected",
-                             opened.error().message());
-  }
+  TRY(self->open_logins(served, options.stored_image, environment, registry));
 
   self->quotas_ = std::make_shared<ClientQuotas>(config, environment.clock, registry);
   self->throttle_ = self->quotas_;
@@ -92,6 +87,26 @@ Result<void> Security::open_authorizer(const Config& config, const security::Env
     return Error{Errc::invalid, "authorizer.class.name cannot be combined with StartOptions::authorizer; remove one"};
   }
   authorizer_ = acls_ ? acls_ : std::move(custom);
+  return {};
+}
+
+Result<void> Security::open_logins(const Config& config, const metadata::Image* image,
+                                   const security::Environment& environment, metrics::Registry& registry) {
+  const metadata::ConfigValues stored =
+      image != nullptr ? stored_sasl_settings(config, *image) : metadata::ConfigValues();
+  Result<void> opened = reject_stored_placeholders(stored);
+  if (opened) opened = open_authenticator(config, image, environment, registry);
+  if (opened) warn_about_stored_sasl_settings(config, stored, environment.logger);
+  if (opened || stored.empty()) return opened;
+  // A dynamic setting can only be corrected on a running broker.
+  const Result<void> fallback = open_authenticator(config, nullptr, environment, registry);
+  if (!fallback) {
+    if (fallback.error().what == opened.error().what) return opened;
+    return Error{fallback.error().code, fmt::format("{}. The dynamic SASL settings do not work either: {}",
+                                                    fallback.error().message(), opened.error().message())};
+  }
+  environment.logger.error("{}; the dynamic SASL settings are skipped until they are corrected",
+                           opened.error().message());
   return {};
 }
 

@@ -75,6 +75,8 @@ class Security {
   Security();
   Result<void> open_authorizer(const Config& config, const security::Environment& environment,
                                metrics::Registry& registry, std::shared_ptr<const Authorizer> custom);
+  Result<void> open_logins(const Config& config, const metadata::Image* image, const security::Environment& environment,
+                           metrics::Registry& registry);
   Result<void> open_authenticator(const Config& config, const metadata::Image* image,
                                   const security::Environment& environment, metrics::Registry& registry);
 

@@ -11,7 +11,7 @@
 #include "base/text/strings.h"
 #include "security/client_security.h"
 #include "security/config_providers.h"
-#include "security/sasl/jaas_lookup.h"
+#include "security/java_options.h"
 
 namespace cordwood::cli {
 namespace {
@@ -74,7 +74,8 @@ Result<std::shared_ptr<const security::ClientSecurity>> open_client_security(con
 
   security::Settings settings;
   for (const auto& [key, value] : properties) settings.set(key, value);
-  security::add_java_options(settings, session.variable("KAFKA_OPTS").value_or(""));
+  security::add_java_variables(settings,
+                               security::find_java_variables(security::JavaProgram::command, session.variable));
   const auto opened = std::make_shared<SecurityWithLogger>(session.clock);
   opened->security = TRY(security::ClientSecurity::open(*protocol, settings.text("sasl.mechanism", "GSSAPI"), settings,
                                                         {session.files, session.clock, opened->logger}));

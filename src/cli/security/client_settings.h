@@ -19,8 +19,9 @@ Result<void> resolve_config_providers(Properties& properties, Session& session);
 
 // Loads the stores and credentials that security.protocol calls for. Returns null for PLAINTEXT, without any work.
 //
-// System properties, such as the name of the JAAS file, come from the -D options in KAFKA_OPTS. The clock and the file
-// system of `session` must outlive the result. Errors name the property and contain no secret.
+// System properties, such as the name of the JAAS file, come from the -D options in KAFKA_OPTS and the JVM's other
+// variables. The clock and the file system of `session` must outlive the result. Errors name the property and contain
+// no secret.
 Result<std::shared_ptr<const security::ClientSecurity>> open_client_security(const Properties& properties,
                                                                              Session& session);
 

@@ -12,6 +12,7 @@
 #include "broker/config.h"
 #include "broker/configs/listeners.h"
 #include "broker/security/acl/standard_authorizer.h"
+#include "broker/security/listener_settings.h"
 #include "node/http_endpoint.h"
 #include "security/tls/tls_context.h"
 
@@ -54,6 +55,7 @@ Result<security::Settings> https_settings(const broker::Config& config) {
                    fmt::format("{} is not supported; remove it", escape_for_log(settings.describe(key)))};
     }
   }
+  broker::add_java_options(config, settings);
   return settings.with_prefix(kInspectorPrefix);
 }
 

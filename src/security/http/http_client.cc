@@ -152,11 +152,39 @@ class HttpsStream {
   SslSession session_;
 };
 
-std::string http_request_text(const Url& url, const HttpQuery& query) {
+// The proxy sees only the host and the port. The server's certificate is verified inside the tunnel.
+Result<void> open_http_tunnel(HttpSocket& socket, const Url& url) {
+  const std::string address = fmt::format("{}:{}", url.host.contains(':') ? "[" + url.host + "]" : url.host, url.port);
+  TRY(socket.send(fmt::format("CONNECT {0} HTTP/1.1\r\nHost: {0}\r\nUser-Agent: cordwood\r\n\r\n", address)));
+  std::string header;
+  std::array<char, kHttpPieceBytes> piece{};
+  while (!header.contains("\r\n\r\n")) {
+    const std::size_t count = TRY(socket.receive(piece));
+    if (count == 0) return Error{Errc::io, "it closed the connection instead of opening a tunnel"};
+    header.append(piece.data(), count);
+    if (header.size() > kMaxHttpReplyBytes) return Error{Errc::limit, "the response is larger than 1 MiB"};
+  }
+  // Only the status line counts, because the body of a rejection may not have arrived.
+  const int status = TRY(parse_http_reply(header.substr(0, header.find("\r\n")) + "\r\n\r\n")).status;
+  if (status == 200) return {};
+  return Error{Errc::io, fmt::format("it rejected the tunnel with the HTTP status {}", status)};
+}
+
+Result<void> connect_http(HttpSocket& socket, const HttpServerAccess& server) {
+  TRY(socket.connect(server.proxy ? *server.proxy : server.url, server.connect_timeout));
+  socket.set_timeout(server.reply_timeout);
+  if (server.proxy && server.url.scheme == Url::Scheme::https) TRY(open_http_tunnel(socket, server.url));
+  return {};
+}
+
+std::string http_request_text(const HttpServerAccess& server, const HttpQuery& query) {
+  const Url& url = server.url;
+  const bool is_for_proxy = server.proxy && url.scheme == Url::Scheme::http;
+  const std::string target = is_for_proxy ? fmt::format("http://{}{}", url.authority(), url.target) : url.target;
   std::string text = fmt::format(
       "{} {} HTTP/1.1\r\nHost: {}\r\nUser-Agent: cordwood\r\nAccept: application/json\r\n"
       "Cache-Control: no-cache\r\nConnection: close\r\n",
-      query.form ? "POST" : "GET", url.target, url.authority());
+      query.form ? "POST" : "GET", target, url.authority());
   if (!query.authorization.empty()) text += fmt::format("Authorization: {}\r\n", query.authorization);
   if (!query.form) return text + "\r\n";
   return text + fmt::format("Content-Type: application/x-www-form-urlencoded\r\nContent-Length: {}\r\n\r\n{}",
@@ -182,9 +210,12 @@ Result<HttpReply> exchange_http(Stream& stream, std::string_view request) {
 Result<HttpReply> send_http(const HttpServerAccess& server, const HttpQuery& query, const Clock& clock,
                             const std::stop_token& stop) {
   HttpSocket socket(clock, stop);
-  TRY(socket.connect(server.url, server.connect_timeout));
-  socket.set_timeout(server.reply_timeout);
-  const std::string request = http_request_text(server.url, query);
+  if (Result<void> connected = connect_http(socket, server); !connected) {
+    Error& error = connected.error();
+    if (server.proxy) error.what = fmt::format("the proxy {}: {}", server.proxy->authority(), error.what);
+    return error;
+  }
+  const std::string request = http_request_text(server, query);
   if (server.url.scheme != Url::Scheme::https) return exchange_http(socket, request);
   HttpsStream stream(socket, TRY(server.tls->connect(server.url.host)));
   return exchange_http(stream, request);

@@ -1,4 +1,4 @@
-// Sends one HTTP or HTTPS request on a connection of its own. It follows no redirect and uses no proxy.
+// Sends one HTTP or HTTPS request on a connection of its own. It follows no redirect.
 //
 // It blocks, so it must not run on an event loop.
 #pragma once
@@ -24,6 +24,7 @@ struct HttpServerAccess {
   std::shared_ptr<const TlsContext> tls;  // required for https
   DurationMs connect_timeout{20'000};     // for each address of the host
   DurationMs reply_timeout{20'000};       // from the end of connect() to the last byte of the response
+  std::optional<Url> proxy;               // an HTTP proxy, which tunnels HTTPS with CONNECT
 };
 
 struct HttpQuery {

@@ -47,7 +47,8 @@ Result<HttpReply> parse_http_reply(std::string_view bytes) {
 
   const auto status = static_cast<int>(parser.get().result_int());
   if (status < 100) return invalid("its status is below 100");
-  return HttpReply{status, std::move(parser.get().body())};
+  const auto location = parser.get()[http::field::location];
+  return HttpReply{status, std::move(parser.get().body()), std::string(location.begin(), location.end())};
 }
 
 }  // namespace cordwood::security

@@ -11,6 +11,7 @@ namespace cordwood::security {
 struct HttpReply {
   int status = 0;  // 100 to 999
   std::string body;
+  std::string location;  // the value of that header, or empty
   bool operator==(const HttpReply&) const = default;
 };
 

@@ -9,6 +9,9 @@
 #include "base/mutex.h"
 #include "base/text/text_encoding.h"
 #include "io/file_system.h"
+#include "security/http/proxy_selector.h"
+#include "security/http/redirect.h"
+#include "security/java_options.h"
 #include "security/oauth/json.h"
 #include "security/oauth/oauth_settings.h"
 
@@ -23,7 +26,6 @@ Result<DurationMs> timeout_setting(const Settings& settings, std::string_view ke
 
 Error error_of_reply(const HttpReply& reply) {
   std::string what = fmt::format("the response has the HTTP status {}", reply.status);
-  if (reply.status / 100 == 3) what += "; redirects are not followed, so configure the final URL";
   // Only the error's code is shown. Its description may repeat the request's secret.
   if (const Result<Json> body = Json::parse_object(reply.body)) {
     for (const std::string_view member : {"error", "errorCode"}) {
@@ -32,6 +34,20 @@ Error error_of_reply(const HttpReply& reply) {
   }
   const bool is_temporary = reply.status == 408 || reply.status == 429 || (reply.status >= 500 && reply.status != 501);
   return Error{is_temporary ? Errc::io : Errc::invalid, what};
+}
+
+Settings provider_tls_settings(const Settings& java_options, const OAuthOptions& options) {
+  Settings tls = java_options;
+  for (const auto& [name, value] : options) {
+    if (name.starts_with("ssl.")) tls.set(name, value, "a JAAS option of OAUTHBEARER");
+  }
+  const auto replace = [&](const std::string& key, std::string_view option) {
+    const std::string value = java_options.text(option);
+    if (!value.empty()) tls.set(key, value, "from " + java_options.describe(option));
+  };
+  replace("ssl.enabled.protocols", "-Dhttps.protocols");
+  replace("ssl.cipher.suites", "-Dhttps.cipherSuites");
+  return tls;
 }
 
 // The caller is blocked anyway, but must not delay a shutdown.
@@ -72,19 +88,47 @@ Result<ProviderEndpoint> ProviderEndpoint::open(const Settings& settings, std::s
   HttpServerAccess server{.url = std::move(*url)};
   server.connect_timeout = TRY(timeout_setting(settings, "sasl.login.connect.timeout.ms", server.connect_timeout));
   server.reply_timeout = TRY(timeout_setting(settings, "sasl.login.read.timeout.ms", server.reply_timeout));
+  Settings java_options = settings.starting_with(kJavaOptionPrefix);
+  server.proxy = TRY(select_proxy(java_options, server.url));
   if (server.url.scheme == Url::Scheme::https) {
-    Settings tls;
-    for (const auto& [name, value] : options) {
-      if (name.starts_with("ssl.")) tls.set(name, value, "a JAAS option of OAUTHBEARER");
-    }
-    server.tls = TRY(TlsContext::for_client(tls, environment));
+    server.tls = TRY(TlsContext::for_client(provider_tls_settings(java_options, options), environment));
   }
-  return ProviderEndpoint(std::move(server), environment);
+  ProviderEndpoint endpoint(std::move(server), environment);
+  endpoint.java_options_ = std::move(java_options);
+  if (settings.find(kAllowedUrlsKey)) endpoint.allowed_urls_ = settings.list(kAllowedUrlsKey);
+  return endpoint;
+}
+
+Result<void> ProviderEndpoint::check_redirect_target(const Url& url) const {
+  const auto is_on_same_server = [&url](const std::string& text) {
+    const Result<Url> allowed = Url::parse(text);
+    return allowed && has_same_origin(*allowed, url);
+  };
+  if (!allowed_urls_ || std::ranges::any_of(*allowed_urls_, is_on_same_server)) return {};
+  return Error{Errc::invalid, fmt::format("the redirect to {} is not followed; to allow it, add that URL to {}",
+                                          url.describe(), kAllowedUrlsKey)};
+}
+
+Result<HttpReply> ProviderEndpoint::send_and_follow(HttpQuery query, const std::stop_token& stop) const {
+  HttpServerAccess server = server_;
+  for (int requests = 0; requests < kMaxHttpRequests; ++requests) {
+    Result<HttpReply> reply = send_http(server, query, environment_.clock, stop);
+    if (!reply && requests > 0) {
+      reply.error().what = fmt::format("redirected to {}: {}", server.url.describe(), reply.error().what);
+    }
+    if (!reply || !is_redirect(*reply)) return reply;
+    HttpRedirect next = TRY(follow_redirect(server.url, query, *reply));
+    TRY(check_redirect_target(next.url));
+    server.proxy = TRY(select_proxy(java_options_, next.url));
+    server.url = std::move(next.url);
+    query = std::move(next.query);
+  }
+  return Error{Errc::invalid, fmt::format("the server redirected the request {} times", kMaxHttpRequests)};
 }
 
 Result<std::string> ProviderEndpoint::read(const HttpQuery& query, const std::stop_token& stop) const {
   if (is_file()) return read_text_file(environment_.fs, server_.url.target);
-  Result<HttpReply> reply = send_http(server_, query, environment_.clock, stop);
+  Result<HttpReply> reply = send_and_follow(query, stop);
   if (reply && (reply->status == 200 || reply->status == 201)) return std::move(reply->body);
   Error error = reply ? error_of_reply(*reply) : reply.error();
   error.what = fmt::format("{}: {}", describe(), error.what);

@@ -1,12 +1,17 @@
 // An identity provider's endpoint for keys or tokens: a file, or an HTTP or HTTPS URL.
 //
+// It uses the proxy of the JVM's options and follows redirects. If there is a list of allowed URLs, a redirect must
+// stay on a server that the list names.
+//
 // Thread safety: immutable. read() and read_with_retries() block.
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <stop_token>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "security/http/http_client.h"
@@ -44,7 +49,12 @@ class ProviderEndpoint {
  private:
   ProviderEndpoint(HttpServerAccess server, const Environment& environment);
 
+  Result<HttpReply> send_and_follow(HttpQuery query, const std::stop_token& stop) const;
+  Result<void> check_redirect_target(const Url& url) const;
+
   HttpServerAccess server_;
+  Settings java_options_;
+  std::optional<std::vector<std::string>> allowed_urls_;
   Environment environment_;
 };
 

@@ -14,6 +14,7 @@
 #include "base/text/strings.h"
 #include "base/text/text_encoding.h"
 #include "io/file_system.h"
+#include "security/java_options.h"
 
 namespace cordwood::security {
 namespace {
@@ -38,8 +39,26 @@ std::string_view login_module_of(std::string_view mechanism) {
   return found == kLoginModules.end() ? std::string_view() : found->name;
 }
 
-Result<void> check_login_module(const JaasEntry& entry) {
-  if (std::ranges::find(kLoginModules, entry.module, &LoginModule::name) != kLoginModules.end()) return {};
+// Kafka reads the list of disallowed modules only if there is no list of allowed ones.
+Result<void> check_module_lists(const Settings& settings, const JaasEntry& entry) {
+  constexpr std::string_view kAllowedKey = "-Dorg.apache.kafka.allowed.login.modules";
+  const bool has_allowed = settings.find(kAllowedKey).has_value();
+  const std::string_view key = has_allowed ? kAllowedKey : "-Dorg.apache.kafka.disallowed.login.modules";
+  if ((std::ranges::count(settings.list(key), entry.module) > 0) == has_allowed) return {};
+  return entry.error(fmt::format("{} does not allow {}", settings.describe(key), entry.module));
+}
+
+Result<void> check_not_disabled(const Settings& settings, std::string_view mechanism, io::FileSystem& fs) {
+  constexpr std::string_view kKey = "jdk.sasl.disabledMechanisms";
+  const Settings properties = TRY(read_java_security_properties(settings, fs));
+  if (std::ranges::count(properties.list(kKey), mechanism) == 0) return {};
+  return properties.error(kKey, fmt::format("it disables {}; choose another SASL mechanism", mechanism));
+}
+
+Result<void> check_login_module(const Settings& settings, const JaasEntry& entry) {
+  if (std::ranges::find(kLoginModules, entry.module, &LoginModule::name) != kLoginModules.end()) {
+    return check_module_lists(settings, entry);
+  }
   if (entry.module.ends_with("Krb5LoginModule")) {
     return entry.error(fmt::format("Kerberos is not supported. Use {}", kSupportedMechanisms), Errc::unsupported);
   }
@@ -59,7 +78,7 @@ Result<std::vector<JaasEntry>> jaas_entries_in_setting(const Settings& settings,
     return settings.error(key, fmt::format("the value has {} login modules, and must have one", entries->size()));
   }
   entries->front().origin = settings.describe(key);
-  TRY(check_login_module(entries->front()));
+  TRY(check_login_module(settings, entries->front()));
   return entries;
 }
 
@@ -88,7 +107,7 @@ Result<std::vector<JaasEntry>> jaas_entries_in_file(const Settings& settings, co
     std::vector<JaasEntry>& entries = (*file)[section];
     for (JaasEntry& entry : entries) {
       entry.origin = fmt::format("JAAS file {} line {}", shown_path, entry.line);
-      TRY(check_login_module(entry));
+      TRY(check_login_module(settings, entry));
     }
     if (!entries.empty()) return std::move(entries);
   }
@@ -108,20 +127,7 @@ Error missing_jaas(const Settings& settings, std::string_view key, std::string_v
 }  // namespace
 
 void add_java_options(Settings& settings, std::string_view options) {
-  constexpr std::array<std::string_view, 4> kKafkaPrefixes = {"ssl.", "sasl.", "security.", "listener."};
-  // Kafka's scripts split the variable at white space, and Java takes the last value of a property.
-  std::string words(options);
-  std::ranges::replace_if(words, [](char c) { return c == '\t' || c == '\n' || c == '\r'; }, ' ');
-  std::vector<std::string_view> last_first = split_at(words, ' ');
-  std::ranges::reverse(last_first);
-  for (std::string_view word : last_first) {
-    const std::size_t equals = word.find('=');
-    if (!word.starts_with("-D") || equals == std::string_view::npos) continue;
-    const std::string key(word.substr(2, equals - 2));
-    const auto is_prefix = [&key](std::string_view prefix) { return key.starts_with(prefix); };
-    if (settings.find(key) || std::ranges::any_of(kKafkaPrefixes, is_prefix)) continue;
-    settings.set(key, std::string(word.substr(equals + 1)), "KAFKA_OPTS");
-  }
+  add_java_variables(settings, {{"KAFKA_OPTS", std::string(options)}});
 }
 
 Result<void> check_mechanism(const Settings& settings, std::string_view key, std::string_view mechanism) {
@@ -136,6 +142,7 @@ Result<void> check_mechanism(const Settings& settings, std::string_view key, std
 
 Result<JaasEntry> find_client_jaas(const Settings& settings, std::string_view mechanism,
                                    const Environment& environment) {
+  TRY(check_not_disabled(settings, mechanism, environment.fs));
   const std::vector<JaasEntry> entries =
       TRY(settings.find(kJaasLineKey) ? jaas_entries_in_setting(settings, kJaasLineKey)
                                       : jaas_entries_in_file(settings, {"KafkaClient"}, environment));
@@ -146,6 +153,7 @@ Result<JaasEntry> find_client_jaas(const Settings& settings, std::string_view me
 
 Result<std::vector<JaasEntry>> find_server_jaas(const Settings& settings, std::string_view listener,
                                                 std::string_view mechanism, const Environment& environment) {
+  TRY(check_not_disabled(settings, mechanism, environment.fs));
   const std::string key = fmt::format("{}.{}", to_ascii_lower(mechanism), kJaasLineKey);
   if (settings.find(key)) return jaas_entries_in_setting(settings, key);
   const std::string lower_listener = to_ascii_lower(listener);

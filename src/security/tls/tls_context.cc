@@ -1,6 +1,7 @@
 #include "security/tls/tls_context.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -14,6 +15,7 @@
 #include "base/openssl.h"
 #include "base/text/log_escape.h"
 #include "security/tls/host_name.h"
+#include "security/tls/java_limits.h"
 #include "security/tls/principal/distinguished_name.h"
 #include "security/tls/principal/principal_mapper.h"
 #include "security/tls/stores/store_loader.h"
@@ -33,7 +35,7 @@ std::string_view key_store_setting(const Settings& settings) {
 }
 
 // Sets everything that matters, because a program that embeds Cordwood may have loaded an openssl.cnf.
-Result<SslContext> new_ssl_context(TlsRole role, const TlsOptions& options) {
+Result<SslContext> new_ssl_context(TlsRole role, const TlsOptions& options, const JavaTlsLimits& limits) {
   SslContext owner(SSL_CTX_new(role == TlsRole::server ? TLS_server_method() : TLS_client_method()));
   SSL_CTX* const context = owner.get();
   if (context == nullptr) return Error{Errc::io, "cannot create a TLS context: " + take_openssl_error()};
@@ -51,8 +53,8 @@ Result<SslContext> new_ssl_context(TlsRole role, const TlsOptions& options) {
   install_handshake_callbacks(*context);
   const bool has_tls12 = !options.tls12_ciphers.empty();
   const bool has_tls13 = !options.tls13_ciphers.empty();
-  // The finite-field groups are left out, because a client could make the server spend 100 ms on one of them.
-  if (SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521:X448") != 1 ||
+  const std::string groups = fmt::format("{}", fmt::join(limits.groups, ":"));
+  if (SSL_CTX_set1_groups_list(context, groups.c_str()) != 1 ||
       SSL_CTX_set_min_proto_version(context, has_tls12 ? TLS1_2_VERSION : TLS1_3_VERSION) != 1 ||
       SSL_CTX_set_max_proto_version(context, has_tls13 ? TLS1_3_VERSION : TLS1_2_VERSION) != 1 ||
       (has_tls12 && SSL_CTX_set_cipher_list(context, options.tls12_ciphers.c_str()) != 1) ||
@@ -60,6 +62,19 @@ Result<SslContext> new_ssl_context(TlsRole role, const TlsOptions& options) {
     return Error{Errc::invalid, "cannot apply ssl.enabled.protocols and ssl.cipher.suites: " + take_openssl_error()};
   }
   return owner;
+}
+
+// As in Java, a name that is not known is skipped.
+Result<void> limit_signature_schemes(SSL_CTX& context, TlsRole role, const JavaTlsLimits& limits,
+                                     const Settings& settings) {
+  if (limits.signature_schemes.empty()) return {};
+  std::string accepted;
+  for (const std::string& scheme : limits.signature_schemes) {
+    const std::string longer = accepted.empty() ? scheme : fmt::format("{}:{}", accepted, scheme);
+    if (SSL_CTX_set1_sigalgs_list(&context, longer.c_str()) == 1) accepted = longer;
+  }
+  if (!accepted.empty()) return {};
+  return settings.error(java_tls_option(role, "SignatureSchemes"), "add a scheme such as rsa_pss_rsae_sha256");
 }
 
 // Only some versions of OpenSSL check the signatures of a server's own chain. A root's signature protects nothing.
@@ -124,13 +139,14 @@ TlsCertificates describe_credentials(const TlsCredentials& credentials, const Se
   return described;
 }
 
-Result<std::shared_ptr<const PeerVerifier>> load_verifier(const Settings& settings, const Environment& environment) {
+Result<std::shared_ptr<const PeerVerifier>> load_verifier(const Settings& settings, const JavaTlsLimits& limits,
+                                                          const Environment& environment) {
   TrustStore store = TRY(load_trust_store(settings, environment.fs));
   if (!store.why_empty.empty()) {
     environment.logger.warn("no peer certificate can be trusted: {} gives no certificates, because {}", store.source,
                             store.why_empty);
   }
-  return std::make_shared<const PeerVerifier>(std::move(store));
+  return std::make_shared<const PeerVerifier>(std::move(store), limits.min_key_bits);
 }
 
 // Does one step of a handshake. Returns whether this side has finished.
@@ -145,11 +161,18 @@ Result<bool> advance_handshake(SSL& session) {
 
 struct TlsContext::State {
   TlsRole role = TlsRole::server;
+  JavaTlsLimits limits;
   TlsOptions options;
   std::shared_ptr<const TlsCredentials> credentials;
   PrincipalMapper mapper;  // has no rules in a client
   TlsCertificates certificates;
   SslContext context;
+
+  Result<void> read_options(const Settings& settings, io::FileSystem& fs, Logger& logger) {
+    limits = TRY(JavaTlsLimits::read(settings, role, fs));
+    options = TRY(TlsOptions::read_within(limits, settings, role, logger));
+    return {};
+  }
 };
 
 TlsContext::TlsContext(std::unique_ptr<State> state) : state_(std::move(state)) {}
@@ -161,7 +184,7 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::for_server(const Settings&
   initialize_openssl();
   const OpenSslErrorScope errors;
   auto state = std::make_unique<State>();
-  state->options = TRY(TlsOptions::read(settings, TlsRole::server, environment.logger));
+  TRY(state->read_options(settings, environment.fs, environment.logger));
   constexpr std::string_view kRulesKey = "ssl.principal.mapping.rules";
   Result<PrincipalMapper> mapper = PrincipalMapper::parse(settings.text(kRulesKey, "DEFAULT"));
   if (!mapper) return settings.error(kRulesKey, mapper.error().what);
@@ -173,8 +196,10 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::for_server(const Settings&
                             has_key_store(settings) ? "names a store without a private key" : "is not set");
   }
   const bool verifies_clients = state->options.client_auth != ClientAuth::none;
-  if (verifies_clients || has_trust_store(settings)) credentials.verifier = TRY(load_verifier(settings, environment));
-  if (verifies_clients && !has_trust_store(settings)) {
+  if (verifies_clients || has_trust_store(settings)) {
+    credentials.verifier = TRY(load_verifier(settings, state->limits, environment));
+  }
+  if (verifies_clients && trusts_system_bundle(settings)) {
     environment.logger.warn(
         "{} is set without ssl.truststore.location, so a client certificate from any public authority is accepted",
         settings.describe("ssl.client.auth"));
@@ -189,9 +214,9 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::for_client(const Settings&
   const OpenSslErrorScope errors;
   auto state = std::make_unique<State>();
   state->role = TlsRole::client;
-  state->options = TRY(TlsOptions::read(settings, TlsRole::client, environment.logger));
+  TRY(state->read_options(settings, environment.fs, environment.logger));
   TlsCredentials credentials{TRY(load_key_store(settings, environment.fs)), nullptr};
-  credentials.verifier = TRY(load_verifier(settings, environment));
+  credentials.verifier = TRY(load_verifier(settings, state->limits, environment));
   state->credentials = std::make_shared<const TlsCredentials>(std::move(credentials));
   return create(std::move(state), settings);
 }
@@ -202,16 +227,17 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::as_client(const Settings& 
   auto state = std::make_unique<State>();
   state->role = TlsRole::client;
   MemoryLogger already_logged;
-  state->options = TRY(TlsOptions::read(settings, TlsRole::client, already_logged));
+  TRY(state->read_options(settings, environment.fs, already_logged));
   TlsCredentials credentials = *state_->credentials;
-  if (!credentials.verifier) credentials.verifier = TRY(load_verifier(settings, environment));
+  if (!credentials.verifier) credentials.verifier = TRY(load_verifier(settings, state->limits, environment));
   state->credentials = std::make_shared<const TlsCredentials>(std::move(credentials));
   return create(std::move(state), settings);
 }
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::create(std::unique_ptr<State> state, const Settings& settings) {
-  state->context = TRY(new_ssl_context(state->role, state->options));
+  state->context = TRY(new_ssl_context(state->role, state->options, state->limits));
   SSL_CTX* const context = state->context.get();
+  TRY(limit_signature_schemes(*context, state->role, state->limits, settings));
   const TlsCredentials& credentials = *state->credentials;
   if (credentials.verifier) SSL_CTX_set1_cert_store(context, credentials.verifier->anchors());
   int verify_mode = SSL_VERIFY_PEER;

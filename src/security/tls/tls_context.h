@@ -35,8 +35,8 @@ using SslSession = std::unique_ptr<ssl_st, SslDeleter>;
 // The certificates that a context has read from its stores.
 struct TlsCertificates {
   std::vector<std::vector<CertificateInfo>> chains;  // one for each private key, starting with the key's certificate
-  std::vector<CertificateInfo> trusted;              // empty for the system's CA bundle
-  bool has_trust_store = false;                      // false for the system's CA bundle
+  std::vector<CertificateInfo> trusted;              // empty without ssl.truststore.*
+  bool has_trust_store = false;                      // whether ssl.truststore.* names one
   bool operator==(const TlsCertificates&) const = default;
 };
 

@@ -9,10 +9,13 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "io/memory_file_system.h"
+#include "security/java_options.h"
 #include "security/tls/host_name.h"
 #include "security/tls/keys_testing.h"
+#include "security/tls/stores/stores_testing.h"
 
 namespace cordwood::security::tls_context_test {
 namespace {
@@ -21,6 +24,11 @@ using ::testing::HasSubstr;
 
 Settings with(Settings settings, const std::map<std::string, std::string>& changes) {
   for (const auto& [key, value] : changes) settings.set(key, value);
+  return settings;
+}
+
+Settings with_java(Settings settings, const std::string& options) {
+  add_java_variables(settings, {{"KAFKA_OPTS", options}});
   return settings;
 }
 
@@ -192,6 +200,114 @@ TEST_F(TlsContexts, AnyTrustedCertificateIsAnAnchor) {
   // A certificate that is no authority cannot issue others, even if it is trusted itself.
   EXPECT_NE(verdict(keys_.client.issue_server(), keys_.client), "");
   EXPECT_NE(verdict(keys_.client.issue_server(), ca_), "");
+}
+
+TEST_F(TlsContexts, TheSignatureDecidesAmongIssuersWithOneName) {
+  const TestCertificate renewed = TestCertificate::authority();
+  const TestCertificate impostor = TestCertificate::authority();
+  const TestCertificateOptions middle{.subject = {{"CN", "middle"}}, .is_authority = true};
+  for (const std::string& both :
+       {ca_.certificate_pem() + renewed.certificate_pem(), renewed.certificate_pem() + ca_.certificate_pem()}) {
+    const auto principal = [&](const TestCertificate& client) {
+      const Settings server = with(keys_.server_settings("required"), {{"ssl.truststore.certificates", both}});
+      return Handshake(keys_.settings_of(client), server).principal();
+    };
+    for (const TestCertificate& issuer : {ca_, renewed}) {
+      EXPECT_EQ(principal(issuer.issue_client("a")), "User:CN=a");
+      EXPECT_EQ(principal(issuer.issue(middle).issue_client("a")), "User:CN=a");
+      EXPECT_EQ(principal(issuer.issue_client("Test CA")), "User:CN=Test CA");
+      // Every other check still applies.
+      EXPECT_THAT(principal(issuer.issue({.last_day = -1})), HasSubstr("has expired"));
+      EXPECT_THAT(principal(issuer.issue({.extended_key_usage = "serverAuth"})), HasSubstr("key usage"));
+      EXPECT_THAT(principal(issuer.issue_client("a").issue_client("b")), testing::StartsWith("the certificate"));
+      const TestCertificate expired = issuer.issue({.subject = {{"CN", "old"}}, .is_authority = true, .last_day = -1});
+      EXPECT_THAT(principal(expired.issue_client("a")), HasSubstr("CN=old has expired"));
+    }
+    EXPECT_THAT(principal(impostor.issue_client("a")), HasSubstr("is not trusted"));
+    EXPECT_THAT(principal(impostor.issue(middle).issue_client("a")), HasSubstr("is not trusted"));
+    EXPECT_THAT(principal(impostor), HasSubstr("is not trusted"));
+  }
+}
+
+TEST_F(TlsContexts, ACertificateMayHaveTheSubjectOfItsIssuer) {
+  EXPECT_EQ(verdict(ca_.issue_server("Test CA"), ca_), "");
+  EXPECT_NE(verdict(TestCertificate::authority().issue_server("Test CA"), ca_), "");
+  const TestCertificate successor = ca_.issue({.subject = {{"CN", "Test CA"}}, .is_authority = true});
+  EXPECT_EQ(verdict(successor.issue_server(), ca_), "");
+  const TestCertificate weak = ca_.issue_server("Test CA");
+  ASSERT_GT(X509_sign(weak.certificate(), ca_.key(), EVP_sha1()), 0);
+  EXPECT_THAT(Handshake(keys_.settings_of(weak), keys_.server_settings("required")).principal(), HasSubstr("too weak"));
+}
+
+TEST_F(TlsContexts, TheJvmsTrustStoreReplacesTheSystemsBundle) {
+  const std::string password = random_test_password();
+  ASSERT_TRUE(io::write_file_atomically(fs_, "/trusted", as_bytes(test_jks(password, {{"ca", ca_, ""}}))));
+  const auto outcome = [&](const std::string& options, const Settings& own = {}) {
+    const auto client = TlsContext::for_client(with_java(own, options), {fs_, clock_, logger_});
+    if (!client) return client.error().what;
+    const Result<void> done = TlsContext::try_handshake(**client, *keys_.server_context());
+    return done ? "" : done.error().what;
+  };
+  const std::string store = "-Djavax.net.ssl.trustStore=/trusted ";
+  EXPECT_EQ(outcome(store), "");
+  EXPECT_EQ(outcome(store + "-Djavax.net.ssl.trustStoreType=jks -Djavax.net.ssl.trustStorePassword=" + password), "");
+  EXPECT_THAT(outcome(store + "-Djavax.net.ssl.trustStorePassword=x"), HasSubstr("password"));
+  EXPECT_THAT(outcome(store, trusting(TestCertificate::authority("Other"))), HasSubstr("is not trusted"));
+  EXPECT_THAT(outcome("-Djavax.net.ssl.trustStore=/absent"), HasSubstr("trustStore (KAFKA_OPTS): cannot use /absent"));
+  EXPECT_THAT(outcome("-Djavax.net.ssl.trustStoreType=PKCS11"), HasSubstr("is not supported"));
+}
+
+TEST_F(TlsContexts, JvmOptionsLimitTheHandshake) {
+  const auto server = [&](const std::string& options) { return with_java(server_, options); };
+  EXPECT_EQ(Handshake(client_, server("-Djdk.tls.server.protocols=TLSv1.2")).version(), "TLSv1.2");
+  EXPECT_EQ(Handshake(client_, server("-Djdk.tls.client.protocols=TLSv1.2")).version(), "TLSv1.3");
+  EXPECT_EQ(Handshake(client_, server("-Djdk.tls.server.cipherSuites=TLS_AES_256_GCM_SHA384")).cipher(),
+            "TLS_AES_256_GCM_SHA384");
+  EXPECT_EQ(
+      Handshake(client_, server("-Djdk.tls.disabledAlgorithms=TLSv1.3,GCM,ChaCha20-Poly1305,AES_128_CBC")).cipher(),
+      "TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA384");
+  const Settings narrow = server("-Djdk.tls.namedGroups=ffdhe2048,x448");
+  EXPECT_TRUE(Handshake(client_, narrow).ok());
+  EXPECT_FALSE(Handshake(with_java(client_, "-Djdk.tls.disabledAlgorithms=X448"), narrow).ok());
+  EXPECT_TRUE(
+      Handshake(with_java(client_, "-Djdk.tls.client.SignatureSchemes=x,ecdsa_secp256r1_sha256"), server_).ok());
+  EXPECT_FALSE(Handshake(with_java(client_, "-Djdk.tls.client.SignatureSchemes=ed25519"), server_).ok());
+  EXPECT_THAT(
+      Handshake(with_java(client_, "-Djdk.certpath.disabledAlgorithms='EC keySize < 257'"), server_).client_error,
+      HasSubstr("has a key of 256 bits"));
+}
+
+TEST_F(TlsContexts, AJvmOptionThatCannotBeHonouredIsAnError) {
+  const auto error_with = [&](const std::string& options, const std::string& file = "") {
+    EXPECT_TRUE(io::write_file_atomically(fs_, "/security", as_bytes(file)));
+    const auto context =
+        TlsContext::for_server(with_java(keys_.server_settings("required"), options), {fs_, clock_, logger_});
+    return context ? "" : context.error().what;
+  };
+  for (const std::string key :
+       {"-Dcom.sun.net.ssl.checkRevocation", "-Dcom.sun.security.enableCRLDP", "-Dcom.redhat.fips"}) {
+    EXPECT_THAT(error_with(key + "=TRUE"), testing::StartsWith(key + " (KAFKA_OPTS): "));
+    EXPECT_EQ(error_with(key + "=false"), "");
+  }
+  for (const char* option :
+       {"@options", "-XX:VMOptionsFile=a", "-Djdk.tls.allowLegacyMasterSecret=false", "-Djdk.tls.namedGroups=ffdhe2048",
+        "-Djdk.tls.server.SignatureSchemes=x", "-Djava.security.properties=/absent"}) {
+    EXPECT_THAT(error_with(option), HasSubstr("KAFKA_OPTS")) << option;
+  }
+  const std::string option = "-Djava.security.properties==file:/security";
+  for (const char* line : {"ocsp.enable=true", "jdk.tls.disabledAlgorithms=SSLv3, RSA", "include other",
+                           "jdk.certpath.disabledAlgorithms=SHA256", "security.provider.1=BouncyCastleFipsProvider"}) {
+    EXPECT_THAT(error_with(option, line), HasSubstr("(/security line 1)")) << line;
+  }
+  EXPECT_EQ(error_with(option,
+                       "networkaddress.cache.ttl=5\n"
+                       "jdk.disabled.namedCurves=secp112r1, secp256k1, X9.62 c2tnb191v1\n"
+                       "jdk.certpath.disabledAlgorithms=MD2, SHA1 jdkCA & usage TLSServer, DSA, RSA keySize < 2048\n"
+                       "jdk.tls.disabledAlgorithms=SSLv3, TLSv1.1, RC4, DES, MD5withRSA, DH keySize < 2048, \\\n"
+                       "  3DES_EDE_CBC, anon, NULL, ECDH, TLS_RSA_*, include jdk.disabled.namedCurves"),
+            "");
+  // A listener that asks for no certificate has none to check.
+  EXPECT_TRUE(TlsContext::for_server(with_java(server_, "-Docsp.enable=true"), {fs_, clock_, logger_}));
 }
 
 TEST_F(TlsContexts, DatesAreCheckedBelowTheAnchor) {

@@ -16,6 +16,7 @@
 #include "base/log.h"
 #include "base/text/strings.h"
 #include "base/text/text_encoding.h"
+#include "security/tls/java_limits.h"
 
 namespace cordwood::security {
 namespace {
@@ -47,13 +48,18 @@ Result<void> check_java_implementations(const Settings& settings) {
   return {};
 }
 
+// Returns Kafka's key, or that of the JVM's default if only that one is set.
+std::string key_in_force(const Settings& settings, std::string_view kafka_key, const std::string& java_key) {
+  return settings.list(kafka_key).empty() && !settings.list(java_key).empty() ? java_key : std::string(kafka_key);
+}
+
 struct TlsVersions {
   bool tls12 = false;
   bool tls13 = false;
 };
 
-Result<TlsVersions> read_enabled_versions(const Settings& settings, Logger& logger) {
-  const std::vector<std::string> names = settings.list(kEnabledProtocolsKey);
+Result<TlsVersions> read_enabled_versions(const Settings& settings, std::string_view key, Logger& logger) {
+  const std::vector<std::string> names = settings.list(key);
   if (names.empty()) return TlsVersions{true, true};
   TlsVersions versions;
   for (const std::string& name : names) {
@@ -62,13 +68,12 @@ Result<TlsVersions> read_enabled_versions(const Settings& settings, Logger& logg
     } else if (name == "TLSv1.3") {
       versions.tls13 = true;
     } else if (name == "TLSv1.1" || name == "TLSv1" || name == "SSLv3" || name == "SSLv2Hello") {
-      logger.warn("{}: {} is obsolete and stays disabled", settings.describe(kEnabledProtocolsKey), name);
+      logger.warn("{}: {} is obsolete and stays disabled", settings.describe(key), name);
     } else {
-      return settings.error(kEnabledProtocolsKey,
-                            fmt::format("{} is not a protocol; use TLSv1.2 or TLSv1.3", quote_for_message(name)));
+      return settings.error(key, fmt::format("{} is not a protocol; use TLSv1.2 or TLSv1.3", quote_for_message(name)));
     }
   }
-  if (!versions.tls12 && !versions.tls13) return settings.error(kEnabledProtocolsKey, "add TLSv1.2 or TLSv1.3");
+  if (!versions.tls12 && !versions.tls13) return settings.error(key, "add TLSv1.2 or TLSv1.3");
   return versions;
 }
 
@@ -103,21 +108,25 @@ bool is_obsolete_cipher_suite(std::string_view name) {
   return std::ranges::any_of(parts, [&](std::string_view part) { return name.contains(part); });
 }
 
-Result<void> read_cipher_suites(const Settings& settings, TlsVersions versions, Logger& logger, TlsOptions& options) {
-  std::vector<std::string> suites = settings.list(kCipherSuitesKey);
-  if (suites.empty()) suites = default_cipher_suites();
+Result<void> read_cipher_suites(const Settings& settings, std::string_view key, TlsVersions versions,
+                                const JavaTlsLimits& limits, Logger& logger, TlsOptions& options) {
+  std::vector<std::string> suites = settings.list(key);
+  const bool is_default = suites.empty();
+  if (is_default) suites = default_cipher_suites();
   for (const std::string& suite : suites) {
     if (suite == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") continue;  // a signal that OpenSSL sends by itself
     if (is_obsolete_cipher_suite(suite)) {
-      logger.warn("{}: {} is obsolete and stays disabled", settings.describe(kCipherSuitesKey),
-                  quote_for_message(suite));
+      logger.warn("{}: {} is obsolete and stays disabled", settings.describe(key), quote_for_message(suite));
       continue;
     }
     const std::string_view openssl_name = OPENSSL_cipher_name(suite.c_str());
     if (openssl_name == "(NONE)") {
-      return settings.error(kCipherSuitesKey,
-                            fmt::format("{} is not a cipher suite; use IANA names such as TLS_AES_128_GCM_SHA256",
-                                        quote_for_message(suite)));
+      return settings.error(key, fmt::format("{} is not a cipher suite; use IANA names such as TLS_AES_128_GCM_SHA256",
+                                             quote_for_message(suite)));
+    }
+    if (!limits.allows_suite(suite)) {
+      if (!is_default) logger.warn("{}: {} is disabled by a JVM option", settings.describe(key), suite);
+      continue;
     }
     const bool is_tls12 = suite.contains("_WITH_");
     if (!(is_tls12 ? versions.tls12 : versions.tls13)) continue;
@@ -125,7 +134,7 @@ Result<void> read_cipher_suites(const Settings& settings, TlsVersions versions, 
     list += fmt::format("{}{}", list.empty() ? "" : ":", openssl_name);
   }
   if (options.tls12_ciphers.empty() && options.tls13_ciphers.empty()) {
-    return settings.error(kCipherSuitesKey, "none of these suites can be used with the enabled protocols");
+    return settings.error(key, "none of these suites can be used with the enabled protocols");
   }
   return {};
 }
@@ -133,18 +142,30 @@ Result<void> read_cipher_suites(const Settings& settings, TlsVersions versions, 
 }  // namespace
 
 Result<TlsOptions> TlsOptions::read(const Settings& settings, TlsRole role, Logger& logger) {
+  return read_within({}, settings, role, logger);
+}
+
+Result<TlsOptions> TlsOptions::read_within(const JavaTlsLimits& limits, const Settings& settings, TlsRole role,
+                                           Logger& logger) {
   TRY(check_java_implementations(settings));
-  TlsVersions versions = TRY(read_enabled_versions(settings, logger));
+  const std::string protocols_key = key_in_force(settings, kEnabledProtocolsKey, java_tls_option(role, "protocols"));
+  const std::string suites_key = key_in_force(settings, kCipherSuitesKey, java_tls_option(role, "cipherSuites"));
+  TlsVersions versions = TRY(read_enabled_versions(settings, protocols_key, logger));
+  versions = {versions.tls12 && limits.allows_tls12, versions.tls13 && limits.allows_tls13};
+  if (!versions.tls12 && !versions.tls13) {
+    return settings.error(protocols_key, "jdk.tls.disabledAlgorithms disables all of these protocols");
+  }
   const std::string protocol =
       TRY(read_tls_choice(settings, "ssl.protocol", {"TLSv1.3", "TLSv1.2", "TLS", "SSL", "TLSv1.1", "TLSv1", "SSLv3"}));
   // In Java this setting limits only a client's default cipher suites.
   const bool is_limited = !protocol.empty() && protocol != "tlsv1.3" && protocol != "tls" && protocol != "ssl";
-  if (role == TlsRole::client && is_limited && versions.tls12 && settings.list(kCipherSuitesKey).empty()) {
+  if (role == TlsRole::client && is_limited && versions.tls12 && settings.list(suites_key).empty()) {
     versions.tls13 = false;
   }
 
   TlsOptions options;
-  TRY(read_cipher_suites(settings, versions, logger, options));
+  TRY(read_cipher_suites(settings, suites_key, versions, limits, logger, options));
+  if (limits.tls12_objection && !options.tls12_ciphers.empty()) return *limits.tls12_objection;
   if (role == TlsRole::server) {
     const std::string auth = TRY(read_tls_choice(settings, "ssl.client.auth", {"required", "requested", "none"}));
     if (auth == "required") options.client_auth = ClientAuth::required;
@@ -157,6 +178,8 @@ Result<TlsOptions> TlsOptions::read(const Settings& settings, TlsRole role, Logg
     }
     options.verifies_host = !algorithm.empty();
   }
+  const bool verifies_peer = role == TlsRole::client || options.client_auth != ClientAuth::none;
+  if (limits.verification_objection && verifies_peer) return *limits.verification_objection;
   return options;
 }
 

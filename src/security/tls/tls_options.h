@@ -9,6 +9,8 @@
 
 namespace cordwood::security {
 
+struct JavaTlsLimits;
+
 enum class TlsRole : std::uint8_t { server, client };
 enum class ClientAuth : std::uint8_t { none, requested, required };
 
@@ -21,6 +23,9 @@ struct TlsOptions {
 
   // Logs a warning for each obsolete protocol or cipher suite that it skips.
   static Result<TlsOptions> read(const Settings& settings, TlsRole role, Logger& logger);
+  // The same, without the protocols and cipher suites that `limits` rule out.
+  static Result<TlsOptions> read_within(const JavaTlsLimits& limits, const Settings& settings, TlsRole role,
+                                        Logger& logger);
 };
 
 }  // namespace cordwood::security

@@ -14,6 +14,7 @@
 #include "broker/configs/listeners.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
+#include "security/java_options.h"
 #include "server/settings/container_defaults.h"
 #include "server/settings/kafka_variables.h"
 #include "server/settings/secret_files.h"
@@ -266,6 +267,8 @@ Result<BrokerSettings> load_broker_settings(const RunBroker& command, const Sett
   BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),
                         has_container_defaults && !chooses_inspector};
   result.config.java_options = find_variable(sources.variables, kJavaOptionsVariable).value_or("");
+  result.config.java_variables = security::find_java_variables(
+      security::JavaProgram::broker, [&](std::string_view name) { return find_variable(sources.variables, name); });
   TRY(check_unread_settings(command, sources, result.config));
   // The everyday flags keep the broker on loopback, so the inspector behaves as it does without them.
   if (has_no_settings && !has_container_defaults) result.config.inspector_actions = true;

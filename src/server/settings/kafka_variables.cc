@@ -13,6 +13,7 @@
 #include "broker/configs/security/protection_requests.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
+#include "security/java_options.h"
 #include "server/settings/secret_files.h"
 
 namespace cordwood::server {
@@ -25,8 +26,7 @@ constexpr std::string_view kLogLevelVariable = "KAFKA_LOG4J_ROOT_LOGLEVEL";
 
 // These variables are not settings themselves, but load_broker_settings() reads them.
 bool is_read_elsewhere(std::string_view name, std::string_view value) {
-  if (name != kJavaOptionsVariable) return is_secret_file_variable(name);
-  return value.contains("-Djava.security.auth.login.config=") || value.contains("-Dorg.apache.kafka.sasl.");
+  return is_secret_file_variable(name) || security::has_security_options(name, value);
 }
 
 // A PEM text or a JAAS entry in a YAML block has real line breaks, which would end a properties value.

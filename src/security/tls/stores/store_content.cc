@@ -36,7 +36,8 @@ Result<KeyEntry> assemble_key_entry(PrivateKey key, std::span<const Certificate>
     const auto issuer = std::ranges::find_if(certificates, [&](const Certificate& candidate) {
       const auto is_same = [&](const Certificate& other) { return X509_cmp(candidate.get(), other.get()) == 0; };
       return X509_check_issued(candidate.get(), entry.chain.back().get()) == X509_V_OK &&
-             std::ranges::none_of(entry.chain, is_same);
+             std::ranges::none_of(entry.chain, is_same) &&
+             X509_verify(entry.chain.back().get(), X509_get0_pubkey(candidate.get())) == 1;
     });
     if (issuer == certificates.end()) break;
     entry.chain.push_back(*issuer);

@@ -33,6 +33,8 @@ constexpr StoreKeys kKeyStoreKeys{"ssl.keystore.type", "ssl.keystore.location", 
                                   "ssl.keystore.certificate.chain"};
 constexpr StoreKeys kTrustStoreKeys{"ssl.truststore.type", "ssl.truststore.location", "ssl.truststore.password",
                                     "ssl.truststore.certificates"};
+constexpr StoreKeys kJavaTrustStoreKeys{"-Djavax.net.ssl.trustStoreType", "-Djavax.net.ssl.trustStore",
+                                        "-Djavax.net.ssl.trustStorePassword", ""};
 constexpr std::string_view kInlineKeyKey = "ssl.keystore.key";
 
 // OpenSSL's built-in path is that of the distribution on which the binary was built.
@@ -204,7 +206,37 @@ TrustStore load_system_trust_store(io::FileSystem& fs) {
   return {{}, "the system's CA bundle", "this system has none; set ssl.truststore.location"};
 }
 
+// A type such as PKCS11 names a store even without a file.
+Result<void> check_java_store_type(const Settings& settings) {
+  const std::string type = to_ascii_upper(settings.text(kJavaTrustStoreKeys.type));
+  if (type.empty() || type == "JKS" || type == "PKCS12" || type == "PEM") return {};
+  return settings.error(kJavaTrustStoreKeys.type,
+                        fmt::format("{} is not supported; use JKS, PKCS12 or PEM", quote_for_message(type)),
+                        Errc::unsupported);
+}
+
+Result<TrustStore> load_trust_store_file(const Settings& settings, const StoreKeys& keys,
+                                         std::optional<std::string> password, io::FileSystem& fs) {
+  StoreContent content = TRY(load_store_file(settings, keys, {std::move(password), std::nullopt}, fs));
+  TrustStore store{std::move(content.trusted), "the trust store " + escape_for_log(settings.text(keys.location)), {}};
+  if (store.certificates.empty()) store.why_empty = content.omission.empty() ? "it has no entries" : content.omission;
+  return store;
+}
+
+// Java uses the public CAs if this file is missing. That would admit peers whom nobody meant to trust.
+Result<TrustStore> load_default_trust_store(const Settings& settings, io::FileSystem& fs) {
+  TRY(check_java_store_type(settings));
+  if (trusts_system_bundle(settings)) return load_system_trust_store(fs);
+  const std::string_view password = settings.find(kJavaTrustStoreKeys.password).value_or("");
+  return load_trust_store_file(settings, kJavaTrustStoreKeys,
+                               password.empty() ? std::nullopt : std::optional<std::string>(password), fs);
+}
+
 }  // namespace
+
+bool trusts_system_bundle(const Settings& settings) {
+  return !has_trust_store(settings) && !settings.find(kJavaTrustStoreKeys.location);
+}
 
 bool has_key_store(const Settings& settings) {
   return settings.find(kKeyStoreKeys.location) || settings.find(kKeyStoreKeys.certificates) ||
@@ -232,17 +264,13 @@ Result<std::vector<KeyEntry>> load_key_store(const Settings& settings, io::FileS
 Result<TrustStore> load_trust_store(const Settings& settings, io::FileSystem& fs) {
   const StoreKeys& keys = kTrustStoreKeys;
   TRY(check_store_settings(settings, keys));
-  if (!has_trust_store(settings)) return load_system_trust_store(fs);
+  if (!has_trust_store(settings)) return load_default_trust_store(settings, fs);
   if (settings.find(keys.certificates)) {
     return TrustStore{TRY(read_inline_pem(settings, keys.certificates, read_pem_certificates)),
                       settings.describe(keys.certificates),
                       {}};
   }
-  const StorePasswords passwords{optional_setting(settings, keys.password), std::nullopt};
-  StoreContent content = TRY(load_store_file(settings, keys, passwords, fs));
-  TrustStore store{std::move(content.trusted), "the trust store " + escape_for_log(settings.text(keys.location)), {}};
-  if (store.certificates.empty()) store.why_empty = content.omission.empty() ? "it has no entries" : content.omission;
-  return store;
+  return load_trust_store_file(settings, keys, optional_setting(settings, keys.password), fs);
 }
 
 }  // namespace cordwood::security

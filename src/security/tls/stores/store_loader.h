@@ -26,7 +26,11 @@ bool has_trust_store(const Settings& settings);
 // Returns the keys in the order in which Java prefers them, or none if no key store is configured.
 Result<std::vector<KeyEntry>> load_key_store(const Settings& settings, io::FileSystem& fs);
 
-// Without a configured store, it reads the file that SSL_CERT_FILE names, or else the distribution's CA bundle.
+// Whether load_trust_store() falls back to the system's CA bundle.
+bool trusts_system_bundle(const Settings& settings);
+
+// Without a configured store, it reads the one in -Djavax.net.ssl.trustStore, the file that SSL_CERT_FILE names, or
+// else the distribution's CA bundle.
 Result<TrustStore> load_trust_store(const Settings& settings, io::FileSystem& fs);
 
 }  // namespace cordwood::security
