@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "broker/config.h"
+#include "protocol/security_protocol.h"
 
 namespace cordwood::broker::configs {
 
