@@ -21,7 +21,7 @@ def test_a_volume_with_a_huge_size_or_none_is_not_full(mount, tmp_path):
     with BrokerProcess(tmp_path, *flags, "--data-dir", "data", wrapper=wrapper) as broker:
         with wire.Connection(int(broker.ready["bootstrap_servers"].rpartition(":")[2])) as connection:
             wire.create_topic(connection, "t")
-            batch = wire.batch([wire.record(0, b"k", bytes(100_000))])
+            batch = wire.batch([(b"k", bytes(100_000))])
             assert [wire.produce(connection, "t", 0, batch)[0] for _ in range(20)] == [0] * 20
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(broker.ready["inspector_url"] + "metrics") as page:

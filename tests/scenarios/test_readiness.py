@@ -73,7 +73,7 @@ def test_the_other_brokers_do_not_wait_for_one_that_cannot_start(tmp_path, cordw
 
 def test_a_partition_that_is_being_created_or_deleted_returns_no_storage_error(broker):
     partitions = 100
-    batch = wire.batch([wire.record(0, b"k", b"v")])
+    batch = wire.batch([(b"k", b"v")])
     codes = set()
 
     def produce_until(is_done):
