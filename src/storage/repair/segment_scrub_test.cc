@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "storage/directory_files.h"
 #include "storage/log_testing.h"
 #include "storage/segment/segment_file_name.h"
 
