@@ -89,6 +89,11 @@ ValidationRules rules_with(ByteCount max_whole_batch) {
   return rules;
 }
 
+// zstd's words for a corrupt block depend on the size of the buffer that earlier frames have left in its context.
+std::string text_of(const Error& error) {
+  return error.what == "zstd: Destination buffer is too small" ? "zstd: Data corruption detected" : error.what;
+}
+
 std::string walked(BytesView batch, const DecompressionLimits& limits) {
   std::string seen;
   const auto text = [](const std::optional<BytesView>& bytes) { return bytes ? as_text(*bytes) : "<null>"; };
@@ -98,7 +103,7 @@ std::string walked(BytesView batch, const DecompressionLimits& limits) {
     return Walk::go_on;
   };
   const Result<void> result = for_each_record(BatchView(batch), note, limits);
-  return result ? seen : result.error().what;
+  return result ? seen : text_of(result.error());
 }
 
 std::string shapes(BytesView batch, const DecompressionLimits& limits) {
@@ -108,7 +113,7 @@ std::string shapes(BytesView batch, const DecompressionLimits& limits) {
                         shape.key_size, shape.value_size, shape.header_count);
     return Walk::go_on;
   });
-  return result ? seen : result.error().what;
+  return result ? seen : text_of(result.error());
 }
 
 std::string verdict(ByteVector batch, const ValidationRules& rules) {
