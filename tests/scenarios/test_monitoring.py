@@ -2,6 +2,7 @@
 
 import os
 
+import group_types_scene
 import pytest
 import wire
 from inspector_http import Inspector
@@ -90,6 +91,12 @@ def test_lag_on_a_single_node_with_odd_group_ids(broker, wait_until):
     lags = [series for series in metrics if series.startswith("cordwood_group_lag{")]
     assert len(lags) == 5
     assert all(len(series) < 400 and series.isprintable() for series in lags)
+
+
+def test_lag_of_a_share_group_leaves_out_finished_records(start_broker):
+    broker = start_broker(settings=group_types_scene.SETTINGS)
+    with group_types_scene.play(broker):
+        assert lag_of(scrape(url_of(broker)), "queue", "jobs") == (15, 0, 0)
 
 
 def test_lag_of_partitions_that_other_brokers_hold(cluster, wait_until):
