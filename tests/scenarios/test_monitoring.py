@@ -109,12 +109,14 @@ def test_lag_of_partitions_that_other_brokers_hold(cluster, wait_until):
         assert wire.list_offset(connection, "aging", 0, -1000)[0] == UNSUPPORTED_VERSION
 
     cluster.create("fresh", "3")
-    cluster.produce(3, "fresh", 0, records(5))
-    cluster.commit("late", "fresh", 0, 0)
     Inspector(cluster.urls[1]).api("cluster/brokers/3", {"action": "kill"})
     wait_until(lambda: scrape(cluster.urls[1])["kafka_controller_kafkacontroller_fencedbrokercount"] == 1, "the kill")
+    cluster.commit("late", "fresh", 0, 0)
     cluster.produce(2, "aging", 0, records(1))
-    wait_until(lambda: lag_of(scrape(cluster.urls[1]), "lost", "aging") == (9, 0, 2), "the lag without broker 3")
+    wait_until(lambda: lag_of(scrape(cluster.urls[1]), "lost", "aging") == (9, 6, 2), "the lag without broker 3")
+    metrics = scrape(cluster.urls[1])
+    assert lag_of(metrics, "late", "fresh") == (None, None, None)
+    assert metrics["cordwood_group_lag_unknown_partitions"] >= 1
 
 
 def test_one_broker_reports_the_controller_and_the_winner_an_unclean_election(cluster, wait_until):
