@@ -91,3 +91,27 @@ def test_a_partition_that_is_being_created_or_deleted_returns_no_storage_error(b
         assert wire.produce(producer, "wide", partitions - 1, batch)[0] == 0
         produce_until(pool.submit(wire.delete_topic, admin, "wide").done)
     assert codes <= {0, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER}
+
+
+def test_a_flush_that_a_deletion_interrupts_returns_no_storage_error(broker):
+    batch = wire.batch([(b"k", b"v")])
+
+    def create_and_delete():
+        with wire.Connection(broker.port) as admin:
+            for _ in range(40):
+                wire.create_topic(admin, "t", configs={"flush.messages": 1})
+                assert wire.produce(admin, "t", 0, batch)[0] == 0
+                wire.delete_topic(admin, "t")
+
+    def error_codes_of_producer():
+        codes = set()
+        with wire.Connection(broker.port) as producer:
+            while not churn.done():
+                codes.add(wire.produce(producer, "t", 0, batch)[0])
+        return codes
+
+    with concurrent.futures.ThreadPoolExecutor(5) as pool:
+        churn = pool.submit(create_and_delete)
+        for producer in [pool.submit(error_codes_of_producer) for _ in range(4)]:
+            assert producer.result() <= {0, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER}
+        churn.result()

@@ -43,7 +43,8 @@ ErrorCode delete_records(Broker& broker, Partition& partition, std::int64_t offs
   if (to.value < 0) return ErrorCode::OFFSET_OUT_OF_RANGE;
   if (Result<void> moved = log.advance_log_start(to); !moved) {
     broker.log_failed(log, moved.error());
-    return error_code_of(moved.error().code);
+    const ErrorCode role = moved.error().code == Errc::closed ? recheck_leader(broker, partition, -1) : ErrorCode::NONE;
+    return role != ErrorCode::NONE ? role : error_code_of(moved.error().code);
   }
   low_watermark = log.log_start_offset().value;
   partition.wake_all();
@@ -55,7 +56,9 @@ void refuse_those_offline(Broker& broker, DeleteRecordsResponse& response) {
   for (auto& topic : response.topics) {
     for (auto& answer : topic.partitions) {
       if (answer.error_code != ErrorCode::NONE || broker.logs().find({topic.name, {answer.partition_index}})) continue;
-      answer.error_code = ErrorCode::KAFKA_STORAGE_ERROR;
+      // The log is also gone if its topic was deleted meanwhile.
+      const Located located = locate(broker, topic.name, PartitionId{answer.partition_index});
+      answer.error_code = located.partition ? ErrorCode::KAFKA_STORAGE_ERROR : located.error;
       answer.low_watermark = -1;
     }
   }

@@ -150,7 +150,8 @@ class DelayedFetch final : public DelayedOperation {
     const auto finish = [&](Result<storage::ReadResult> result) {
       finish_fetch_read(asked, options->limit, std::move(result), reading);
       // Had the leadership ended before the read, the follower could get records of another leader.
-      if (params_.reader.is_follower()) {
+      // And a log that was deleted during the read is no storage error.
+      if (params_.reader.is_follower() || reading.error == ErrorCode::KAFKA_STORAGE_ERROR) {
         const ErrorCode error = check_fetch_role(*reading.partition, params_.reader, asked);
         if (error != ErrorCode::NONE) reading = {.error = error, .partition = reading.partition};
       }

@@ -142,7 +142,9 @@ class DelayedProduce final : public DelayedOperation {
     for (const ProduceWait& entry : pending_.waits) {
       ProduceResponse::Partition& into = response_of(entry);
       if (entry.needs_flush) {
-        fail(entry, ErrorCode::KAFKA_STORAGE_ERROR);
+        // A flush also fails on a healthy disk, if the topic is deleted or the replica is moved away meanwhile.
+        const bool is_gone = entry.partition->check_leader(-1) == ErrorCode::NOT_LEADER_OR_FOLLOWER;
+        fail(entry, is_gone ? ErrorCode::NOT_LEADER_OR_FOLLOWER : ErrorCode::KAFKA_STORAGE_ERROR);
         into.base_offset = -1;
         into.log_append_time_ms = -1;
         into.log_start_offset = -1;
