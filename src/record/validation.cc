@@ -262,15 +262,21 @@ ValidatedBatch validate_records(MutableBytesView bytes, const BatchHeader& heade
 
 ValidatedBatch validate_compressed(MutableBytesView bytes, const BatchHeader& header, Codec source,
                                    const ValidationRules& rules) {
+  const ByteCount max_bytes = std::min(rules.limits.largest_batch, rules.limits.max_whole_batch);
+  const auto max_size = static_cast<std::size_t>(std::max<std::int64_t>(max_bytes.value, 0));
+  const bool may_stream = max_bytes < rules.limits.largest_batch;
+  if (source == Codec::zstd && may_stream && claimed_zstd_size(BatchView(bytes).payload()) > max_size)
+    return check_record_stream(bytes, source, rules);
   // A ScratchBuffer would be emptied, and filling it with zeros again takes longer than decompressing a small batch.
   thread_local ByteVector kept;
   ByteVector buffer = std::move(kept);
-  const ByteCount max_bytes = std::min(rules.limits.largest_batch, rules.limits.max_whole_batch);
-  CodecOutput output(buffer, static_cast<std::size_t>(std::max<std::int64_t>(max_bytes.value, 0)),
-                     CodecOutput::Overwrite{});
+  // The output may exceed its limit by one byte. Unused capacity is not resident, whereas growing would leave copies.
+  const std::size_t max_kept = std::min(max_size, ScratchBuffer::kKeptBytes) + 1;
+  buffer.reserve(max_kept);
+  CodecOutput output(buffer, max_size, CodecOutput::Overwrite{});
   const Result<void> inflated = codec_detail::read_compressed(source, BatchView(bytes).payload(), output);
   const bool exceeds_limit = !inflated && inflated.error().code == Errc::limit;
-  const bool needs_stream = exceeds_limit && max_bytes < rules.limits.largest_batch;
+  const bool needs_stream = exceeds_limit && may_stream;
   const BytesView plain = output.since(0);
   ValidatedBatch validated = inflated       ? validate_records(bytes, header, source, plain, rules)
                              : needs_stream ? check_record_stream(bytes, source, rules)
@@ -279,8 +285,7 @@ ValidatedBatch validate_compressed(MutableBytesView bytes, const BatchHeader& he
     validated.decompressed_bytes = {static_cast<std::int64_t>(plain.size())};
     validated.exceeds_decompression_limit = exceeds_limit;
   }
-  // The output may exceed its limit by one byte.
-  if (buffer.size() <= ScratchBuffer::kKeptBytes + 1) kept = std::move(buffer);
+  if (buffer.size() <= max_kept) kept = std::move(buffer);
   return validated;
 }
 

@@ -221,6 +221,11 @@ Result<void> codec_detail::read_zstd(BytesView compressed, CodecOutput& output) 
   return {};
 }
 
+std::size_t claimed_zstd_size(BytesView compressed) {
+  const auto size = ZSTD_getFrameContentSize(compressed.data(), compressed.size());
+  return size == ZSTD_CONTENTSIZE_UNKNOWN || size == ZSTD_CONTENTSIZE_ERROR ? 0 : size;
+}
+
 StreamDecoder make_zstd_decoder(BytesView compressed, WorkMemory& memory) {
   auto counted = std::make_shared<CountedZstdContext<ZSTD_DCtx>>(memory, ZSTD_createDCtx_advanced);
   if (!counted->context) return [&memory](StreamOutput&) -> Result<bool> { return *memory.shortage(); };

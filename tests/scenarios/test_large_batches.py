@@ -19,7 +19,7 @@ MIB = 1 << 20
 MESSAGE_TOO_LARGE = 10
 GZIP, SNAPPY, LZ4, ZSTD = 1, 2, 3, 4
 # The first attempt at a batch takes 4 MiB and a window, on the event loop and again on each other thread that reads it.
-MAX_GROWTH = 48 * MIB
+MAX_GROWTH = 40 * MIB
 
 
 def records(count, key_mib=0, value_mib=1):
@@ -95,6 +95,12 @@ def test_a_large_batch_is_validated_and_searched(start_small, codec):
     found = small.connection.call("ListOffsets", 7, {"topics": [{"name": "t", "partitions": [{"timestamp": -3}]}]})
     assert found["topics"][0]["partitions"][0]["offset"] == 1
     assert small.growth() < MAX_GROWTH
+
+
+def test_a_frame_that_states_its_size_is_streamed_at_once(start_small):
+    small = start_small()
+    assert small.produce(250, ZSTD, zstandard.compress(b"".join(records(250))))["error_code"] == 0
+    assert small.growth() < 10 * MIB
 
 
 @pytest.mark.long

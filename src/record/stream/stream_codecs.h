@@ -58,6 +58,9 @@ StreamDecoder make_snappy_decoder(BytesView compressed);
 StreamDecoder make_lz4_decoder(BytesView compressed, Lz4HeaderChecksum checksum);
 StreamDecoder make_zstd_decoder(BytesView compressed, WorkMemory& memory);
 
+// The size that the first zstd frame claims for its content, or 0. It is only a hint.
+std::size_t claimed_zstd_size(BytesView compressed);
+
 struct BlockPlace {
   bool is_first = false;
   bool is_last = false;

@@ -56,6 +56,8 @@ TimeLookup::TimeLookup(const LogSegments& segments, const LogConfig& config, std
   limits_.largest_record = config.max_decompressed_message_bytes;
   if (max_batch_bytes) {
     limits_.largest_batch = *max_batch_bytes;
+    // Many threads make such lookups, and each keeps a buffer of this size.
+    limits_.max_whole_batch = {512 * KiB};
     limits_.when_memory_is_short = record::WhenMemoryIsShort::fail;
   }
 }
