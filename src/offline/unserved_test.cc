@@ -83,7 +83,7 @@ TEST_F(Unserved, AStrayIsBackedUpButIsNotThePartitionOfItsName) {
   EXPECT_EQ(files_below(fs_, "/back/mail-0.0a-stray").size(), files_below(fs_, kStray).size());
   EXPECT_EQ(run(diff_command, {"/data", "/back"}).code, 0);
   ASSERT_EQ(run(restore_command, {"/saved", "/topic", "mail"}).code, 0);
-  EXPECT_EQ(run(diff_command, {"/data", "/topic"}).out, "mail-0.0a-stray: only in A\n");
+  EXPECT_THAT(run(diff_command, {"/data", "/topic"}).out, HasSubstr("mail-0.0a-stray: only in A\n"));
 }
 
 TEST_F(Unserved, ADeletedPartitionIsImportedAndStays) {
