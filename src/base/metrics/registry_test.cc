@@ -51,7 +51,7 @@ TEST(MetricsRegistry, QuantilesFollowRecentValuesAndStayWhileThereAreNone) {
   times.record(0, 1500, 50);
   const std::string first = text_of(registry);
   EXPECT_THAT(first, testing::HasSubstr("ms{api=\"a\",quantile=\"0.50\"} 1\nms{api=\"a\",quantile=\"0.75\"} 1.5\n"));
-  clock.advance({100 * 3'600'000});
+  clock.advance({360'000'000});
   EXPECT_EQ(text_of(registry), first);
   times.record(0, 500);
   EXPECT_THAT(text_of(registry), testing::HasSubstr("ms{api=\"a\",quantile=\"0.99\"} 0.99\n"));
