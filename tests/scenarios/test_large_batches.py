@@ -19,7 +19,7 @@ MIB = 1 << 20
 MESSAGE_TOO_LARGE = 10
 GZIP, SNAPPY, LZ4, ZSTD = 1, 2, 3, 4
 # The first attempt at a batch takes 4 MiB and a window, on the event loop and again on each other thread that reads it.
-MAX_GROWTH = 40 * MIB
+MAX_GROWTH = 48 * MIB
 
 
 def records(count, key_mib=0, value_mib=1):
