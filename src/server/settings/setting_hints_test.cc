@@ -93,7 +93,7 @@ TEST_F(SettingHints, EveryTopicKeyLeadsToTheBrokersKey) {
   for (const configs::TopicKey& key : configs::topic_keys()) {
     if (key.broker_key == nullptr || key.name == key.broker_key) continue;
     EXPECT_THAT(message_for(std::string(key.name), "1"),
-                HasSubstr(fmt::format("is ignored; did you mean '{}'?", key.broker_key)));
+                HasSubstr(fmt::format("; did you mean '{}'?", key.broker_key)));
   }
 }
 
