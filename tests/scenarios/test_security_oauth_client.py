@@ -190,8 +190,7 @@ def test_the_jvms_proxy_and_trust_store(site, list_topics, tmp_path, scheme, kin
         assert proxy.requests == [expected]
         if tls:
             proxy.tunnel_status = 407
-            once = {**properties, "sasl.login.retry.backoff.max.ms": "0"}
-            _, output = list_topics(once, options=f"{options} -Dhttp.nonProxyHosts=")
+            _, output = list_topics(properties, options=f"{options} -Dhttp.nonProxyHosts=")
             assert f"the proxy 127.0.0.1:{proxy.port}: it rejected the tunnel with the HTTP status 407" in output
 
 

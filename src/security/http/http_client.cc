@@ -167,7 +167,9 @@ Result<void> open_http_tunnel(HttpSocket& socket, const Url& url) {
   // Only the status line counts, because the body of a rejection may not have arrived.
   const int status = TRY(parse_http_reply(header.substr(0, header.find("\r\n")) + "\r\n\r\n")).status;
   if (status == 200) return {};
-  return Error{Errc::io, fmt::format("it rejected the tunnel with the HTTP status {}", status)};
+  const bool is_temporary = status == 408 || status == 429 || status >= 500;
+  return Error{is_temporary ? Errc::io : Errc::invalid,
+               fmt::format("it rejected the tunnel with the HTTP status {}", status)};
 }
 
 Result<void> connect_http(HttpSocket& socket, const HttpServerAccess& server) {

@@ -32,8 +32,8 @@ struct HttpQuery {
   std::string authorization;        // the value of that header, or empty
 };
 
-// Errors: limit for an oversized response, corrupt for a malformed one, closed soon after a stop request, and otherwise
-// io. They do not name the URL.
+// Errors: limit for an oversized response, corrupt for a malformed one, closed soon after a stop request, invalid if
+// the proxy forbids the tunnel, and otherwise io. They do not name the URL.
 Result<HttpReply> send_http(const HttpServerAccess& server, const HttpQuery& query, const Clock& clock,
                             const std::stop_token& stop);
 
