@@ -34,7 +34,8 @@ class SettingHints : public testing::Test {
   // The error, or else the last warning.
   std::string message_for(const std::string& key, const std::string& value, const Variables& variables = {}) {
     const Result<BrokerSettings> loaded = load({{key, value}}, variables);
-    return loaded ? logger_.lines().back() : loaded.error().what;
+    if (!loaded) return loaded.error().what;
+    return logger_.lines().empty() ? "" : logger_.lines().back();
   }
   static std::int64_t segment_ms(const Result<BrokerSettings>& loaded) {
     return configs::make_log_config(loaded.value().config, {}, std::string("t")).segment_ms.value;
@@ -108,7 +109,7 @@ TEST_F(SettingHints, SegmentMsIsAFallbackForRollMs) {
 
 TEST_F(SettingHints, ANumberThatIsTooLargeGetsTheMaximum) {
   EXPECT_THAT(message_for("log.segment.bytes", "5368709120"), HasSubstr("(the maximum is 2147483647)"));
-  EXPECT_THAT(message_for("default.replication.factor", "40000"), HasSubstr("(the maximum is 32767)"));
+  EXPECT_THAT(message_for("offsets.topic.replication.factor", "40000"), HasSubstr("(the maximum is 32767)"));
   EXPECT_THAT(message_for("log.segment.bytes", "5"), Not(HasSubstr("maximum")));
 }
 
