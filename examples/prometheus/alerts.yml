@@ -183,7 +183,7 @@ groups:
           summary: "{{ $labels.instance }} has little memory left for {{ $labels.use }}, so clients may have to wait."
 
       - alert: CordwoodFileDescriptorsLow
-        expr: process_open_fds{job="cordwood"} / process_max_fds > 0.9
+        expr: process_open_fds{job="cordwood"} / process_max_fds > 0.8
         for: 10m
         labels: {severity: warning}
         annotations:

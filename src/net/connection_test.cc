@@ -500,7 +500,7 @@ TEST_F(ReadingToJoin, FinishesAStartedFrameButDoesNotHandItOverTooLate) {
   s.sink.joining.reset();
   s.sink.invites_reading = false;
   send(both.substr(100));
-  EXPECT_EQ(s.budget->used(), ByteCount{2 + std::ssize(second)});
+  EXPECT_EQ(s.budget->used(), ByteCount{2 + 128 * KiB}) << "the block for " << second.size() << " bytes";
   ASSERT_EQ(held.count(), 1U);
   respond("A");
   EXPECT_EQ(respond("B"), second);

@@ -93,7 +93,8 @@ def test_queued_max_request_bytes_bounds_unfinished_requests(start_broker):
 def test_unread_responses_stay_within_the_budget(start_broker):
     broker = start_broker(settings={**INSPECTOR, BUDGET: 64 * MIB})
     create_topic(broker, "t")
-    readers = [stalled_reader(broker.port, describe_broker_request(50), times=10) for _ in range(12)]
+    # With different sizes, some responses are mostly unsent, whatever the size of the socket buffer.
+    readers = [stalled_reader(broker.port, describe_broker_request(size), times=20) for size in range(40, 64, 2)]
 
     def has_closed_one():
         assert own_memory(broker) < 64 * MIB
