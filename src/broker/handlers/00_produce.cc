@@ -60,6 +60,12 @@ bool is_compressed(BytesView records) {
   return header && header->codec_bits() != 0;
 }
 
+// Whether the batch starts the sequence of a producer that has no transaction.
+bool is_first_idempotent_batch(BytesView records) {
+  const std::optional<record::BatchHeader> header = peek_batch_header(records);
+  return header && header->has_producer_id() && !header->is_transactional() && header->base_sequence == 0;
+}
+
 class ProduceCall final : public StagedProduce {
  public:
   ProduceCall(Broker& broker, Exchange&& exchange)
@@ -179,10 +185,20 @@ class ProduceCall final : public StagedProduce {
   void finish() {
     for (const Staged& staged : staged_) take(staged, staged.appended, staged.index);
     if (merged_) take_merged();
+    if (has_postponed_first_batch_) return close_before_next_request();
     if (waits_.empty()) return respond_to_produce(exchange_, request_.acks, scratch_, failed_);
     respond_after_waits(broker_, std::move(exchange_),
                         {request_.acks, DurationMs{request_.timeout_ms}, std::move(lease_), failed_, std::move(waits_),
                          may_overlap()});
+  }
+
+  // A log accepts any sequence from a producer that it does not know. It would therefore append the next pipelined
+  // batch, and then reject every retry of the first one. After a disconnect, the client sends both again in order.
+  void close_before_next_request() {
+    for (const ProduceWait& wait : waits_) {
+      if (wait.needs_flush) broker_.when_flushed(wait.partition, [](const Result<void>&) {});
+    }
+    exchange_.close_instead_of(response_, "the first batch of a producer needs memory that other work is using");
   }
 
   // With its place in the answer.
@@ -436,7 +452,9 @@ class ProduceCall final : public StagedProduce {
       case record::ProduceFault::corrupt_message:
       case record::ProduceFault::message_too_large:
       case record::ProduceFault::unsupported_compression:
+        break;
       case record::ProduceFault::memory_unavailable:
+        if (is_first_idempotent_batch(records)) has_postponed_first_batch_ = true;
         break;
       case record::ProduceFault::invalid_record:
         if (has_one_whole_batch(records)) into.log_start_offset = partition.log()->log_start_offset().value;
@@ -497,6 +515,7 @@ class ProduceCall final : public StagedProduce {
   std::size_t next_entry_ = 0;
   bool is_on_worker_ = false;
   bool needs_worker_ = false;  // the entry at next_entry_ has to be validated there
+  bool has_postponed_first_batch_ = false;  // for lack of memory
   std::int64_t codec_bytes_ = 0;  // decompressed, or possibly recompressed
   std::int64_t decompressed_bytes_ = 0;
   std::size_t record_errors_left_ = kMaxRecordErrors;

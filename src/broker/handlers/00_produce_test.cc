@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "base/resources/memory_budget.h"
 #include "broker/broker_testing.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/produce.h"
@@ -562,6 +563,35 @@ TEST_F(ProduceTest, AcknowledgedRecordsOutliveARestart) {
   EXPECT_EQ(log_end(), 2);
   EXPECT_EQ(produce(batch(idempotent(1, 0, 2))).base_offset, 2);
   EXPECT_EQ(produce(batch(idempotent(1, 0, 0))).base_offset, 0);
+}
+
+TEST_F(ProduceTest, NoBatchOvertakesAFirstBatchThatLacksMemory) {
+  const auto large_batch = [&](std::int32_t sequence) {
+    record::BatchOptions options = idempotent(7, 0, sequence);
+    options.compression = {record::Codec::zstd, 10};  // its window of 4 MiB must be reserved
+    record::BatchBuilder builder(options);
+    const ByteVector value(8 * MiB);
+    builder.add(broker_.clock().now(), {}, BytesView(value));
+    return builder.build();
+  };
+  const ByteVector first = large_batch(0);
+  const ByteVector second = large_batch(1);
+  MemoryPool& pool = *broker_->memory().large_work();
+
+  MemoryReservation others = pool.reserve_anyway(pool.capacity());
+  ProduceRequest request;
+  request.acks = -1;
+  add(request, "t", 0, first);
+  EXPECT_EQ(broker_.send<ProduceResponse>(request, kNames, broker_.connect()).outcome().kind,
+            TestOutcome::Kind::closed);
+  others = MemoryReservation();
+  EXPECT_EQ(produce(first).base_offset, 0);
+
+  // The log knows the producer from here on, and enforces the order by itself.
+  others = pool.reserve_anyway(pool.capacity());
+  EXPECT_EQ(produce(second).error_code, ErrorCode::REQUEST_TIMED_OUT);
+  others = MemoryReservation();
+  EXPECT_EQ(produce(second).base_offset, 1);
 }
 
 }  // namespace
