@@ -41,7 +41,7 @@ case ${1:-} in
     ninja -C build/bench bench/sharing_trace >/dev/null
     exec python3 bench/sharing/analyze.py "${@:2}"
     ;;
-  inspector | fixture)
+  inspector | fixture | sizing)
     ninja -C build/bench cordwood >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1.py" "${@:2}"
     ;;

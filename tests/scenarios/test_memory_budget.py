@@ -141,7 +141,7 @@ def test_a_small_budget_lowers_the_request_limits_and_says_so(start_broker):
         assert error_codes(connection.call("Fetch", 7, wide_fetch("t", 15_625))) == {INVALID_REQUEST}
         assert re.search("more than 15625 entries.*raise the broker's cordwood.max.memory.bytes", broker.output())
         assert connection.is_closed(after=(50 * MIB).to_bytes(4, "big"))
-    assert "the memory budget allows requests of 40894464 bytes" in broker.output()
+    assert "the memory budget allows requests of 34603008 bytes" in broker.output()
 
 
 def test_a_budget_in_the_wrong_unit_stops_the_start(start_broker):

@@ -1,7 +1,7 @@
 // The memory of a broker process, divided into fixed shares. docs/guide/operations.md, "Memory", has the table.
 //
 // Each kind of use has its own share, so that none can starve another: a flood of requests cannot take the memory that
-// their responses need. A quarter is left for the program and for the state of partitions, groups and producers.
+// their responses need. The rest is for the program, its threads, and the state of partitions, groups and producers.
 //
 // Thread safety: immutable; the pools are safe for all threads.
 #pragma once

@@ -61,12 +61,12 @@ TEST_F(CgroupMemoryLimit, ReadsVersion1OnAHostAndInAContainer) {
   EXPECT_EQ(limit(), 200'000'000);
 }
 
-TEST(MemoryBudget, LeavesAQuarterForTheProgramAndItsState) {
+TEST(MemoryBudget, LeavesTenOf32PartsForTheProgramAndItsState) {
   for (const int brokers : {1, 3}) {
     const MemoryBudget budget({384 * MiB}, "a test", brokers);
     const ByteCount each =
         budget.requests() + budget.responses() + budget.sessions() + budget.connections() + budget.compaction();
-    EXPECT_EQ(each.value * brokers + budget.large_work()->capacity().value, 288 * MiB) << brokers;
+    EXPECT_EQ(each.value * brokers + budget.large_work()->capacity().value, 264 * MiB) << brokers;
   }
 }
 

@@ -38,7 +38,7 @@ class SizedResponses final : public RequestSink {
   std::vector<protocol::Request> held;
 };
 
-// With a budget of 64 MiB, ordinary requests get 4.5 MiB, large ones 19.5 MiB, and responses 2 MiB.
+// With a budget of 64 MiB, ordinary requests get 4.5 MiB, large ones 16.5 MiB, and responses 2 MiB.
 class LoopMemoryTest : public testing::Test {
  protected:
   UniqueFd connect() {
