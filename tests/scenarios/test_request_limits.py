@@ -339,7 +339,7 @@ def produce(limited, topic, batches):
     ]
 
 
-def zstd_batch_of_zeros(mib):
+def zstd_batch_of_zeros(mib, **fields):
     """Returns a batch of a few KiB with one record, whose value is `mib` MiB of zeros."""
     value_size, block_size = mib * MIB, 128 * 1024
     fields = b"\0\0\0" + varint(-1) + varint(value_size)
@@ -349,7 +349,8 @@ def zstd_batch_of_zeros(mib):
         return (size << 3 | kind << 1 | last).to_bytes(3, "little") + content
 
     blocks = block(0, len(head), head) + block(1, block_size, b"\0") * (value_size // block_size)
-    return wire.batch([1], payload=b"\x28\xb5\x2f\xfd\0\x38" + blocks + block(0, 1, b"\0", last=1), attributes=4)
+    payload = b"\x28\xb5\x2f\xfd\0\x38" + blocks + block(0, 1, b"\0", last=1)
+    return wire.batch([1], payload=payload, attributes=4, **fields)
 
 
 def test_a_produce_request_decompresses_a_limited_amount_off_the_event_loop(limited):
@@ -359,6 +360,19 @@ def test_a_produce_request_decompresses_a_limited_amount_off_the_event_loop(limi
     assert limited.cpu_seconds("net-") < limited.cpu_seconds("request-worker")
     with wire.Connection(limited.broker.port) as connection:
         assert [wire.list_offset(connection, "t", index, -1)[2] for index in range(10)] == [1, 1] + [0] * 7 + [1]
+
+
+def test_a_batch_that_decompresses_after_the_limit_is_not_overtaken(limited):
+    producer = {"producer_id": 1, "producer_epoch": 0}
+    batches = [zstd_batch_of_zeros(130, base_sequence=0, **producer)] * 3
+    partitions = [{"index": index, "records": batch} for index, batch in enumerate(batches)]
+    first = {"acks": -1, "timeout_ms": 30_000, "topic_data": [{"name": "t", "partition_data": partitions}]}
+    second = wire.produce_request("t", 2, wire.batch([(b"k", b"v")], base_sequence=1, **producer), acks=-1)
+    limited.connection.send("Produce", 9, first, second)
+    results = limited.connection.receive()["responses"][0]["partition_responses"]
+    assert [partition["error_code"] for partition in results] == [0, 0, REQUEST_TIMED_OUT]
+    assert limited.connection.is_closed()
+    assert wire.produce(limited.bystander, "t", 2, batches[2], acks=-1) == (0, 0)
 
 
 def test_a_batch_that_decompresses_beyond_the_limit_is_rejected(limited):

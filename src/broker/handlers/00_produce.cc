@@ -295,6 +295,8 @@ class ProduceCall final : public StagedProduce {
       // Clients retry after this error, and the first batch of a request always has the whole budget.
       into.error_message = fmt::format("The request decompresses to more than {} MiB. Send this batch again.",
                                        kMaxDecompressedBytes / MiB);
+      // As in close_before_next_request(). The response is needed, or the client would repeat the whole request.
+      if (is_first_idempotent_batch(records)) exchange_.close_after_response("the first batch of a producer must be sent again");
       return ErrorCode::REQUEST_TIMED_OUT;
     }
     if (config.compression) codec_bytes_ += static_cast<std::int64_t>(records.size());

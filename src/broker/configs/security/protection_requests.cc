@@ -84,14 +84,14 @@ std::string_view without_start(std::string_view text, std::string_view start) {
   return text.starts_with(start) ? text.substr(start.size()) : text;
 }
 
-struct KeySpelling {
+struct ProtectiveSpelling {
   std::string letters;
   const ProtectiveKey* rule = nullptr;
 };
 
-const std::vector<KeySpelling>& protective_spellings() {
-  static const std::vector<KeySpelling> kSpellings = [] {
-    std::vector<KeySpelling> spellings;
+const std::vector<ProtectiveSpelling>& protective_spellings() {
+  static const std::vector<ProtectiveSpelling> kSpellings = [] {
+    std::vector<ProtectiveSpelling> spellings;
     for (const ProtectiveKey& rule : kProtectiveKeys) {
       spellings.push_back({squashed(rule.key), &rule});
       if (!rule.other_name.empty()) spellings.push_back({squashed(rule.other_name), &rule});
