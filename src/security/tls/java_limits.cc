@@ -70,8 +70,9 @@ std::optional<std::string> suite_part_of(std::string name) {
 bool apply_key_size(const std::vector<std::string_view>& words, JavaTlsLimits& limits) {
   if (words.size() != 4 || words[1] != "KEYSIZE" || !is_any_of(words[2], {"<", "<="})) return false;
   int bits = 0;
-  const char* const end = words[3].data() + words[3].size();
-  const auto [stop, failure] = std::from_chars(words[3].data(), end, bits);
+  const std::string digits(words[3]);
+  const char* const end = digits.data() + digits.size();
+  const auto [stop, failure] = std::from_chars(digits.data(), end, bits);
   if (failure != std::errc() || stop != end || bits == INT_MAX) return false;
   if (words[2] == "<=") ++bits;
   MinKeyBits& min = limits.min_key_bits;
