@@ -46,6 +46,8 @@ constexpr std::chrono::milliseconds kTickInterval{250};
 constexpr std::chrono::milliseconds kAcceptPause{100};
 // While there is no room, a connection that has kept its request to itself for so long is ended for a new one.
 constexpr DurationMs kPatienceWhenFull{2000};
+// A body is read before its client is authenticated. Those above kLargestHeader share this memory.
+constexpr std::size_t kMaxBytesOfLargeBodies = 8 * HttpServer::kLargestBody;
 constexpr std::size_t kWorthCompressing = 4096;
 constexpr std::size_t kLargestAsset = 64 << 20;
 
@@ -244,6 +246,7 @@ struct HttpServer::Impl {
   std::list<Session*> sessions;  // the oldest first
   std::list<Session*> probes;    // the same for the connections that found no free slot
   std::size_t stream_count = 0;
+  std::size_t body_bytes = 0;  // the sum of what the sessions have reserved
 };
 
 // One connection. All of it happens on the thread of the connections; whoever holds it keeps it alive.
@@ -255,6 +258,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
   }
   ~Session() {
     list_.erase(place_);
+    server_.body_bytes -= body_bytes_;
     if (!events_) return;
     --server_.stream_count;
     if (server_.stream_count > 0 || server_.stopping) return;
@@ -263,12 +267,15 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
 
   void read() {
     if (server_.stopping) return close();
+    if (body_bytes_ > 0) buffer_.shrink_to_fit();
+    server_.body_bytes -= std::exchange(body_bytes_, 0);
     parser_.emplace();
     parser_->header_limit(static_cast<std::uint32_t>(kLargestHeader));
     parser_->body_limit(kLargestBody);
     waits_since_ = server_.clock.monotonic();
     stream_.tcp().expires_after(chrono_of(server_.options.read_timeout));
-    http::async_read(stream_, buffer_, *parser_, [self = shared_from_this()](ErrorCode error, std::size_t) { self->on_read(error); });
+    http::async_read_header(stream_, buffer_, *parser_,
+                            [self = shared_from_this()](ErrorCode error, std::size_t) { self->on_header(error); });
   }
 
   void close() {
@@ -294,6 +301,30 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
   }
 
  private:
+  void on_header(ErrorCode error) {
+    if (error || parser_->is_done()) return on_read(error);
+    // A chunked body does not announce its size.
+    const std::size_t size = parser_->content_length().value_or(kLargestBody);
+    if (size > kLargestHeader) {
+      if (server_.body_bytes + size > kMaxBytesOfLargeBodies) {
+        waits_since_.reset();
+        keeps_alive_ = false;
+        head_only_ = false;
+        return send_retry_later("too many large requests are in progress");
+      }
+      body_bytes_ = size;
+      server_.body_bytes += size;
+    }
+    http::async_read(stream_, buffer_, *parser_,
+                     [self = shared_from_this()](ErrorCode failure, std::size_t) { self->on_read(failure); });
+  }
+
+  void send_retry_later(const char* why) {
+    HttpAnswer answer = problem(503, why);
+    answer.headers.emplace_back("Retry-After", "2");
+    send(std::move(answer));
+  }
+
   void on_read(ErrorCode error) {
     waits_since_.reset();
     keeps_alive_ = false;
@@ -320,11 +351,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     auto request = std::make_shared<HttpRequest>(read_request(message));
     parser_.reset();
     if (std::optional<HttpAnswer> at_once = server_.service->answer_at_once(*request)) return send(std::move(*at_once));
-    if (is_probe) {
-      HttpAnswer answer = problem(503, "too many connections are open");
-      answer.headers.emplace_back("Retry-After", "2");
-      return send(std::move(answer));
-    }
+    if (is_probe) return send_retry_later("too many connections are open");
     server_.workers.post([self = shared_from_this(), request]() mutable {
       Impl& server = self->server_;
       auto answer = std::make_shared<HttpAnswer>(server.service->answer(*request));
@@ -459,6 +486,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
   HttpStream stream_;
   beast::flat_buffer buffer_{kLargestHeader + kLargestBody};
   std::optional<http::request_parser<http::string_body>> parser_;
+  std::size_t body_bytes_ = 0;  // reserved until the response has been sent
   std::optional<MonotonicNs> waits_since_;
   bool keeps_alive_ = false;
   bool head_only_ = false;

@@ -8,7 +8,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <array>
 #include <atomic>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -120,6 +122,23 @@ TEST_F(HttpServerTest, AnswersOneRequestAfterTheOther) {
   const std::string head = client.read_all();
   EXPECT_THAT(head, HasSubstr("Content-Length: 9\r\n"));
   EXPECT_THAT(head, testing::EndsWith("\r\n\r\n"));
+}
+
+TEST_F(HttpServerTest, LargeBodiesShareLimitedMemory) {
+  start();
+  const std::string post = "POST /b HTTP/1.1\r\nHost: x\r\nConnection: close\r\n";
+  const std::string large = post + "Content-Length: 2097152\r\n\r\n";
+  const std::string body(HttpServer::kLargestBody, 'x');
+  std::array<std::optional<Client>, 8> unfinished;
+  for (std::optional<Client>& client : unfinished) client.emplace(server_->port()).send(large);
+  // The server has read their headers when it has served a later connection.
+  EXPECT_THAT(ask(post + "Content-Length: 3\r\n\r\nabc"), HasSubstr("POST /b 3"));
+  EXPECT_THAT(ask(large), StartsWith("HTTP/1.1 503"));
+  EXPECT_THAT(ask(post + "Transfer-Encoding: chunked\r\n\r\n"), StartsWith("HTTP/1.1 503"));
+
+  unfinished.front()->send(body);
+  EXPECT_THAT(unfinished.front()->read_all(), HasSubstr("POST /b 2097152"));
+  EXPECT_THAT(ask(large + body), HasSubstr("POST /b 2097152"));
 }
 
 TEST_F(HttpServerTest, ServesRequestsAndEventsOverTlsOnly) {
