@@ -397,7 +397,11 @@ void Connection::mute(DurationMs duration) {
 
 void Connection::memory_is_there() {
   memory_wake_set_ = false;
-  drive();
+  const bool may_not_read = writer_.busy() || unmute_timer_ != 0 || !awaited_.empty();
+  const std::shared_ptr<ByteBudget> budget = set_.budget();
+  drive();  // may destroy this
+  // The budget has counted on this connection to take the memory, and has left others waiting.
+  if (may_not_read) budget->give_back({0});
 }
 
 void Connection::response_memory_is_there() {

@@ -179,6 +179,31 @@ TEST_F(LoopMemoryTest, ManyUnfinishedRequestsOfAnySizeStayWithinTheBudget) {
   }
 }
 
+TEST_F(LoopMemoryTest, AWaiterThatCannotReadPassesItsTurnOn) {
+  const ByteVector hoarded = frame_of(4 * MiB);
+  UniqueFd first = connect();
+  const UniqueFd second = connect();
+  send(first, BytesView(hoarded).first(100));
+  send(second, BytesView(hoarded).first(100));
+
+  const ByteVector frame = frame_of(1 * MiB);
+  sink_.holds = true;
+  const UniqueFd muted = request("xx");
+  sink_.holds = false;
+  sink_.held.at(0).responder.allow_pipelining(load_be<std::int16_t>(frame, 4));
+  run();
+  send(muted, BytesView(frame).first(100));
+  sink_.held.at(0).responder.mute({60'000});
+  const UniqueFd waiting = connect();
+  send(waiting, BytesView(frame).first(100));
+
+  first = UniqueFd();
+  run();
+  EXPECT_FALSE(budget_->has_waiters());
+  EXPECT_TRUE(send(waiting, BytesView(frame).subspan(100)).empty());
+  EXPECT_EQ(receive(waiting), framed("ok").size());
+}
+
 TEST_F(LoopMemoryTest, UnreadResponsesDelayRequestsUntilTheirClientsAreClosed) {
   const std::array stalled{request("1500000"), request("1500000")};
   const UniqueFd waiting = request("1000");
