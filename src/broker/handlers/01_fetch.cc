@@ -128,7 +128,7 @@ void plan_fetch(Broker& broker, Exchange exchange, std::optional<MemoryReservati
     if (!exchange.decode(request)) return;
     params.reader.replica_id =
         exchange.version() >= kReplicaStateFrom ? request.replica_state.replica_id : request.replica_id;
-    exchange.set_fetch_kind(params.reader.is_follower() ? FetchKind::follower : FetchKind::consumer);
+    if (!memory) exchange.set_fetch_kind(params.reader.is_follower() ? FetchKind::follower : FetchKind::consumer);
     if (broker.is_cluster_member() && fetch_from_held_replica(broker, exchange, request, params.reader.replica_id)) return;
     params.reader.read_committed = request.isolation_level == 1;
     params.reader.by_topic_id = exchange.version() >= kFetchByIdFrom;

@@ -20,6 +20,8 @@ void handle_join_group(Broker& broker, Exchange exchange) {
     return exchange.answer(response);
   }
   const groups::Caller caller{exchange.version(), exchange.client_id(), exchange.peer().remote_host};
+  // A rebalance can take minutes, and may be waiting for a member whose request needs this memory.
+  exchange.release_frame();
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   broker.groups().join(request, caller, [&broker, waiting](protocol::JoinGroupResponse response) {
     // Null protocol names came with version 7.

@@ -208,7 +208,8 @@ class DelayedFetch final : public DelayedOperation {
   // Without that memory the response leaves at once. A pause then keeps the client from polling in a tight loop.
   bool reserve_for_waiting() {
     constexpr std::int64_t kMaxPauseMs = 100;
-    if (memory_.bytes().value == 0) return true;
+    // The plan decides, because an incremental fetch can have many partitions that its request does not list.
+    if (params_.reader.is_follower()) return true;
     std::optional<MemoryReservation> memory = broker_.scratch().fetch_memory->reserve_for_waiting(count());
     if (!memory) {
       exchange_.throttle({std::min(params_.max_wait_ms, kMaxPauseMs)});

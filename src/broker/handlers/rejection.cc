@@ -209,7 +209,10 @@ enum class Entry : std::uint8_t { always, if_request_has_one };
 
 void respond(Exchange& exchange, ErrorCode code, const std::string& message, Entry entry) {
   const ApiEntry& api = *find_member_api(exchange.api_key());
-  const RequestScan scan = scan_request(api.key, exchange.version(), exchange.body(), api.limits.max_size());
+  // A JoinGroup that waited has released its frame, and its response repeats nothing from it.
+  const RequestScan scan = api.key == JoinGroupRequest::kApiKey
+                               ? RequestScan()
+                               : scan_request(api.key, exchange.version(), exchange.body(), api.limits.max_size());
   const Rejection parts(scan, code, message);
   // The first number of a Produce request is `acks`.
   if (api.key == ProduceRequest::kApiKey && parts.number(0) == 0) return exchange.close(message);
