@@ -19,9 +19,9 @@ ByteBudget::Taken ByteBudget::try_take(ByteCount bytes, const void* taker) {
   return fits ? Taken::yes : Taken::overdrawn;
 }
 
-bool ByteBudget::take_if_available(ByteCount bytes) {
+bool ByteBudget::take_if_available(ByteCount bytes, Rank rank) {
   const MutexLock lock(mu_);
-  if (used() >= limit_) return false;
+  if (used().value >= limit_for(rank)) return false;
   take(bytes);
   return true;
 }
@@ -42,8 +42,8 @@ void ByteBudget::end_overdraft(const void* taker) {
 
 void ByteBudget::wait(ByteCount bytes, std::function<void()> wake) { add_waiter({bytes, std::move(wake)}); }
 
-void ByteBudget::wait_until_available(ByteCount bytes, std::function<void()> wake) {
-  add_waiter({.bytes = bytes, .wake = std::move(wake), .may_overdraw = false});
+void ByteBudget::wait_until_available(ByteCount bytes, Rank rank, std::function<void()> wake) {
+  add_waiter({.bytes = bytes, .wake = std::move(wake), .rank = rank});
 }
 
 void ByteBudget::add_waiter(Waiter waiter) {
@@ -70,8 +70,8 @@ void ByteBudget::wake_those_with_a_chance() {
     std::int64_t used = this->used().value;
     bool overdraft_free = overdraft_ == nullptr;
     std::erase_if(waiters_, [&](Waiter& waiter) {
-      bool fits = waiter.may_overdraw ? used + waiter.bytes.value <= limit_.value : used < limit_.value;
-      if (!fits && !(waiter.may_overdraw && overdraft_free)) return false;
+      bool fits = waiter.rank ? used < limit_for(*waiter.rank) : used + waiter.bytes.value <= limit_.value;
+      if (!fits && (waiter.rank || !overdraft_free)) return false;
       if (fits) {
         used += waiter.bytes.value;
       } else {

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "base/mutex.h"
@@ -27,15 +28,18 @@ class ByteBudget {
   // Takes the bytes when they fit, or when `taker` has or can get the overdraft, which then stays with the taker until
   // end_overdraft().
   Taken try_take(ByteCount bytes, const void* taker);
+  // The first request of a connection leaves a quarter of the budget to the others. Peers that never finish a request
+  // thus cannot delay working clients.
+  enum class Rank : std::uint8_t { first_request, later_request };
   // Takes the bytes unless the budget is used up. As in Kafka, the last request may therefore exceed the limit.
-  bool take_if_available(ByteCount bytes);
+  bool take_if_available(ByteCount bytes, Rank rank);
   void give_back(ByteCount bytes);
   void end_overdraft(const void* taker);
 
   // Calls `wake` once, from whichever thread, as soon as a try_take(bytes) has a chance; perhaps at once.
   void wait(ByteCount bytes, std::function<void()> wake);
   // The same for take_if_available(). Waiters are woken in the order in which they came.
-  void wait_until_available(ByteCount bytes, std::function<void()> wake);
+  void wait_until_available(ByteCount bytes, Rank rank, std::function<void()> wake);
   bool has_waiters() const { return somebody_waits_.load(); }
 
   // Nobody is woken for what was waited for so far.
@@ -51,8 +55,9 @@ class ByteBudget {
   struct Waiter {
     ByteCount bytes;
     std::function<void()> wake;
-    bool may_overdraw = true;
+    std::optional<Rank> rank = std::nullopt;  // absent for try_take()
   };
+  std::int64_t limit_for(Rank rank) const { return rank == Rank::first_request ? limit_.value - limit_.value / 4 : limit_.value; }
   void add_waiter(Waiter waiter);
   void wake_those_with_a_chance();
 

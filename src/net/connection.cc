@@ -380,7 +380,7 @@ void Connection::wait_for_memory() {
     });
   } else if (!std::exchange(memory_wake_set_, true)) {
     if (login_) return set_.wake_when_memory_is_there(id_, reader_.memory_wanted(), reader_.budget());
-    set_.wake_when_memory_is_available(id_, reader_.memory_wanted());
+    set_.wake_when_memory_is_available(id_, reader_.memory_wanted(), reader_.rank());
   }
 }
 

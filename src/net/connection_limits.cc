@@ -23,6 +23,7 @@ bool ConnectionLimits::full() const {
 ConnectionLimits::Limit ConnectionLimits::reached(const std::string& listener) const {
   const MutexLock lock(mu_);
   if (listener != settings_.exempt_listener && count_ >= settings_.max_connections) return Limit::total;
+  if (listener != settings_.exempt_listener && count_ >= settings_.affordable) return Limit::memory;
   const auto limit = settings_.listeners.find(listener);
   const auto entry = by_listener_.find(listener);
   const std::int64_t open = entry == by_listener_.end() ? 0 : entry->second;
@@ -39,7 +40,8 @@ std::int64_t ConnectionLimits::claim_descriptors(std::int64_t wanted) const {
 
 bool ConnectionLimits::is_exceeded_by(const std::string& listener) const {
   const MutexLock lock(mu_);
-  return listener == settings_.exempt_listener && (count_ > settings_.max_connections || claim_descriptors(count_) < count_);
+  return listener == settings_.exempt_listener &&
+         (count_ > std::min(settings_.max_connections, settings_.affordable) || claim_descriptors(count_) < count_);
 }
 
 bool ConnectionLimits::admit(const std::string& address, const std::string& listener) {

@@ -31,8 +31,9 @@ class ConnectionLimits {
     // the lock, and must not wait. If it is null, descriptors are no limit.
     std::function<std::int64_t(std::int64_t wanted)> claim_descriptors = nullptr;
     std::size_t max_delayed_closes = 64;  // for each listener: rejected connections that stay open to delay their clients
+    std::int64_t affordable = INT32_MAX;  // by the memory budget; it acts like max_connections
   };
-  enum class Limit : std::uint8_t { none, listener, total, descriptors };
+  enum class Limit : std::uint8_t { none, listener, total, descriptors, memory };
 
   ConnectionLimits(std::int64_t in_all, std::int64_t per_address) : settings_{in_all, per_address, {}, {}, {}} {}
 

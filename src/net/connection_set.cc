@@ -170,8 +170,8 @@ void ConnectionSet::wake_when_memory_is_there(std::uint64_t id, ByteCount wanted
   budget.wait(wanted, memory_waker(id));
 }
 
-void ConnectionSet::wake_when_memory_is_available(std::uint64_t id, ByteCount wanted) {
-  budget_->wait_until_available(wanted, memory_waker(id));
+void ConnectionSet::wake_when_memory_is_available(std::uint64_t id, ByteCount wanted, ByteBudget::Rank rank) {
+  budget_->wait_until_available(wanted, rank, memory_waker(id));
 }
 
 void ConnectionSet::watch_progress() {

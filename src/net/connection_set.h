@@ -98,7 +98,7 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted) { wake_when_memory_is_there(id, wanted, *budget_); }
   void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted, ByteBudget& budget);
   // For ByteBudget::take_if_available().
-  void wake_when_memory_is_available(std::uint64_t id, ByteCount wanted);
+  void wake_when_memory_is_available(std::uint64_t id, ByteCount wanted, ByteBudget::Rank rank);
   void wake_when_response_memory_is_there(std::uint64_t id) { waiting_for_responses_.push_back(id); }
   // Calls Connection::check_progress() regularly, until no connection holds memory.
   void watch_progress();

@@ -886,9 +886,13 @@ TEST(Connection, LargeRequestsWaitForMemoryAndAllArrive) {
   auto large = framed(std::string(250 * KiB, 'x'));
   std::vector<UniqueFd> clients;
   std::vector<BytesView> left(kClients, large);
-  for (std::size_t i = 0; i < kClients; ++i) clients.push_back(s.connect());
+  for (std::size_t i = 0; i < kClients; ++i) {
+    s.send(clients.emplace_back(s.connect()), framed("a first request gets only a part of the budget"));
+    s.run();
+    ASSERT_EQ(s.received(clients.back()), text_of(framed("ok")));
+  }
   std::int64_t most_used = 0;
-  for (int round = 0; round < 1000 && s.sink.handled() < kClients; ++round) {
+  for (int round = 0; round < 1000 && s.sink.handled() < 2 * kClients; ++round) {
     for (std::size_t i = 0; i < kClients; ++i) {
       std::size_t size = std::min<std::size_t>(left[i].size(), 40'000);
       if (size == 0) continue;
@@ -898,7 +902,7 @@ TEST(Connection, LargeRequestsWaitForMemoryAndAllArrive) {
     s.run();
     most_used = std::max(most_used, s.budget->used().value);
   }
-  EXPECT_EQ(s.sink.handled(), kClients);
+  EXPECT_EQ(s.sink.handled(), 2 * kClients);
   for (const auto& client : clients) EXPECT_EQ(s.received(client), text_of(framed("ok")));
   EXPECT_LE(most_used, (600 + 250) * KiB);  // one request may overdraw
   EXPECT_GT(most_used, 600 * KiB);

@@ -114,6 +114,7 @@ std::unique_ptr<protocol::Frame> FrameReader::frame() {
   auto whole = std::make_unique<PooledFrame>(std::move(block_), filled_, std::exchange(charged_, 0), sources_,
                                              std::move(reservations_));
   is_admitted_ = false;
+  rank_ = ByteBudget::Rank::later_request;
   if (std::exchange(overdrawn_, false)) budget().end_overdraft(this);
   size_bytes_ = 0;
   size_ = 0;
@@ -167,7 +168,7 @@ bool FrameReader::make_whole_room() {
   if (size <= guaranteed_size_) {
     budget().take(memory_wanted());
   } else {
-    is_admitted_ = budget().take_if_available(memory_wanted());
+    is_admitted_ = budget().take_if_available(memory_wanted(), rank_);
     if (!is_admitted_) return false;
   }
   charged_ = wanted_;

@@ -43,11 +43,12 @@ class FrameReader {
   void set_limits(std::shared_ptr<ByteBudget> budget, ByteCount largest, Advance advance);
   ByteBudget& budget() const;
 
-  // The next four are for Advance::whole.
+  // The next five are for Advance::whole.
   // A frame above FramePool::kLargestKept then reserves its memory in each of `pools` instead of in the budget. The
   // pools cannot be waited for, so the caller must try again. `pools` must outlive the reader.
   void set_large_pools(const std::vector<std::shared_ptr<MemoryPool>>& pools) { large_pools_ = &pools; }
   bool uses_large_pools() const;
+  ByteBudget::Rank rank() const { return rank_; }
   // Frames of up to this size never wait for the budget. It is kFirstPiece at first, and must not be larger.
   void set_guaranteed_size(std::size_t size) { guaranteed_size_ = size; }
   // The memory of the current frame, if it has not been admitted by the budget or the pools.
@@ -103,6 +104,7 @@ class FrameReader {
   std::size_t wanted_ = 0;      // the piece that the budget refused
   bool overdrawn_ = false;
   bool is_admitted_ = false;
+  ByteBudget::Rank rank_ = ByteBudget::Rank::first_request;
   std::size_t guaranteed_size_ = kFirstPiece;
   const std::vector<std::shared_ptr<MemoryPool>>* large_pools_ = nullptr;
   std::unique_ptr<Reservations> reservations_;  // in the large pools; released after block_

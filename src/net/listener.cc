@@ -149,6 +149,11 @@ void Listener::make_slot() {
                              "that they may have. Raise ulimit -n",
                              name(), running_->limits.count());
     pause_for(kDescriptorRetryInterval);
+  } else if (limit == ConnectionLimits::Limit::memory && eviction == PendingLogins::Eviction::no_match) {
+    running_->warnings.write(Severity::warn,
+                             "listener {} has stopped accepting connections: the memory budget allows only {}. Raise "
+                             "cordwood.max.memory.bytes",
+                             name(), running_->limits.count());
   } else if (limit != ConnectionLimits::Limit::none && eviction == PendingLogins::Eviction::no_match) {
     running_->refusals.write(Severity::info, "listener {} has stopped accepting connections: max.connections is reached",
                              name());

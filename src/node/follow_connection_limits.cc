@@ -88,7 +88,7 @@ class ConnectionLimitFollower {
     }
     net::ConnectionLimits::Settings limits{
         settings.max_connections, settings.max_connections_per_ip, overrides_, {}, {}};
-    limits.max_connections = std::min(limits.max_connections, affordable_connections_);
+    limits.affordable = affordable_connections_;
     if (config_.listeners.size() > 1) limits.exempt_listener = config_.inter_broker_listener_name;
     rates_.exempt_listener = limits.exempt_listener;
     rates_.broker = limit(kCreationRateKey);

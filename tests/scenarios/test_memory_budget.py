@@ -82,7 +82,7 @@ def test_queued_max_request_bytes_bounds_unfinished_requests(start_broker):
             client.push()
         used = memory_used(broker)
         assert used["requests"] + used["large_work"] <= 17 * MIB
-        return used["requests"] + used["large_work"] >= 16 * MIB
+        return used["requests"] + used["large_work"] >= 14 * MIB
 
     harness.wait_until(is_full, "a full budget", watch=[broker])
     for client in clients:
@@ -157,7 +157,7 @@ def test_connections_beyond_the_budget_wait_for_a_slot(start_broker):
         connection.send("ApiVersions", 0, {})
     for connection in connections[:256]:
         connection.receive()
-    harness.wait_until(lambda: "stopped accepting connections" in broker.output(), "the message", watch=[broker])
+    harness.wait_until(lambda: "the memory budget allows only 256" in broker.output(), "the message", watch=[broker])
     assert not connections[256].has_response()
     connections[0].close()
     assert connections[256].receive()["api_keys"]

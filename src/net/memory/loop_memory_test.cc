@@ -204,6 +204,15 @@ TEST_F(LoopMemoryTest, AWaiterThatCannotReadPassesItsTurnOn) {
   EXPECT_EQ(receive(waiting), framed("ok").size());
 }
 
+TEST_F(LoopMemoryTest, PeersThatNeverFinishARequestDoNotDelayAWorkingClient) {
+  const UniqueFd working = request("small");
+  const ByteVector frame = frame_of(1 * MiB);
+  std::vector<UniqueFd> others;
+  for (int i = 0; i < 20; ++i) send(others.emplace_back(connect()), all_but_one(frame));
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(send(working, frame).empty());
+  EXPECT_EQ(sink_.handled, 4);
+}
+
 TEST_F(LoopMemoryTest, UnreadResponsesDelayRequestsUntilTheirClientsAreClosed) {
   const std::array stalled{request("1500000"), request("1500000")};
   const UniqueFd waiting = request("1000");
