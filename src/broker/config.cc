@@ -197,6 +197,12 @@ Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger)
     if (!directory.starts_with('~')) continue;
     logger.warn("log directory {}: '~' is not expanded to the home directory; use an absolute path", directory);
   }
+  for (const char* key : {"log.dirs", "log.dir", "metadata.log.dir"}) {
+    const auto value = value_of(config.given, key);
+    if (!value || !(value->text.starts_with('"') || value->text.starts_with('\''))) continue;
+    logger.warn("{}={}: properties files do not use quotes, so they become part of the directory name; remove them", key,
+                value->text);
+  }
   TRY(configs::read_listeners(config.given, config));
   TRY(configs::finish_cluster_config(config, logger));
   TRY(configs::check_security_settings(config, logger));

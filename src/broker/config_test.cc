@@ -264,6 +264,10 @@ TEST(Config, SaysThatATildeIsNoHome) {
   EXPECT_EQ(warnings_of({{"log.dirs", "/a~"}}), std::vector<std::string>{});
 }
 
+TEST(Config, WarnsOfQuotesAroundADirectory) {
+  EXPECT_EQ(warnings_of({{"log.dirs", "\"/a\""}, {"metadata.log.dir", "'/m'"}}).size(), 2u);
+}
+
 TEST(Config, OnlyWarnsOfShareAndStreamsSettingsThatCannotBeHonored) {
   const Pairs settings{{"group.share.assignors", "com.example.Custom"},
                        {"group.share.persister.class.name", "com.example.Custom"},

@@ -339,7 +339,7 @@ def produce(limited, topic, batches):
     ]
 
 
-def zstd_batch_of_zeros(mib, **fields):
+def zstd_batch_of_zeros(mib, **producer):
     """Returns a batch of a few KiB with one record, whose value is `mib` MiB of zeros."""
     value_size, block_size = mib * MIB, 128 * 1024
     fields = b"\0\0\0" + varint(-1) + varint(value_size)
@@ -350,7 +350,7 @@ def zstd_batch_of_zeros(mib, **fields):
 
     blocks = block(0, len(head), head) + block(1, block_size, b"\0") * (value_size // block_size)
     payload = b"\x28\xb5\x2f\xfd\0\x38" + blocks + block(0, 1, b"\0", last=1)
-    return wire.batch([1], payload=payload, attributes=4, **fields)
+    return wire.batch([1], payload=payload, attributes=4, **producer)
 
 
 def test_a_produce_request_decompresses_a_limited_amount_off_the_event_loop(limited):

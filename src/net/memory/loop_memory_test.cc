@@ -181,8 +181,8 @@ TEST_F(LoopMemoryTest, ManyUnfinishedRequestsOfAnySizeStayWithinTheBudget) {
 
 TEST_F(LoopMemoryTest, AWaiterThatCannotReadPassesItsTurnOn) {
   const ByteVector hoarded = frame_of(4 * MiB);
-  UniqueFd first = connect();
-  const UniqueFd second = connect();
+  UniqueFd first = request("small");
+  const UniqueFd second = request("small");
   send(first, BytesView(hoarded).first(100));
   send(second, BytesView(hoarded).first(100));
 
@@ -194,7 +194,8 @@ TEST_F(LoopMemoryTest, AWaiterThatCannotReadPassesItsTurnOn) {
   run();
   send(muted, BytesView(frame).first(100));
   sink_.held.at(0).responder.mute({60'000});
-  const UniqueFd waiting = connect();
+  const UniqueFd waiting = request("small");
+  receive(waiting);
   send(waiting, BytesView(frame).first(100));
 
   first = UniqueFd();
