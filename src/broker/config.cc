@@ -17,6 +17,7 @@
 #include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/placeholders.h"
+#include "broker/configs/roll_limits.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
 #include "broker/metadata/image.h"
@@ -82,6 +83,11 @@ std::vector<Setting> with_segment_ms_renamed(std::vector<Setting> settings, Logg
   const std::string place = last->origin.empty() ? "" : " in " + last->origin;
   if (std::ranges::count(settings, kKafkaKey, &Setting::key) > 0) {
     logger.warn("key '{}'{} is ignored, because Kafka's key '{}' is set", last->key, place, kKafkaKey);
+  } else if (const auto time = configs::read_config_value(*configs::find_broker_key(kKafkaKey), last->value);
+             !time || time->integer < 1) {
+    // Kafka starts whatever the value is.
+    logger.warn("key '{}'{} is ignored, because its value is not a positive number of milliseconds; Kafka's key is '{}'",
+                last->key, place, kKafkaKey);
   } else {
     logger.warn("key '{}'{} is used as '{}'; rename it, because Kafka knows only that name", last->key, place, kKafkaKey);
     last->key = kKafkaKey;
@@ -129,6 +135,7 @@ Result<void> check_values(const Given& given) {
     if (const auto value = configs::read_config_value(key, at->second); !value) {
       return Error{value.error().code, value.error().what + maximum_if_exceeded(key, at->second)};
     }
+    if (const auto error = configs::check_roll_limit(key.name, at->second)) return Error{Errc::invalid, *error};
   }
   return {};
 }

@@ -463,10 +463,12 @@ Result<void> write_directory(const StorageConfig& config, const FormatPlan& plan
   return storage::write_meta_properties(session.files, directory, meta, session.clock.now());
 }
 
-Result<void> check_names_to_format(const StorageConfig& config, io::FileSystem& files) {
+Result<void> check_names_to_format(const StorageConfig& config, cli::Session& session) {
   for (const char* key : {config.value("log.dirs").empty() ? "log.dir" : "log.dirs", "metadata.log.dir"}) {
     for (const std::string& directory : config.items(key)) {
-      TRY(broker::preflight::check_new_directory_name(files, directory, key, config.origins.at(key)));
+      TRY(broker::preflight::check_new_directory_name(session.files, directory, key, config.origins.at(key)));
+      const auto warning = broker::preflight::describe_possible_comment(session.files, directory, key);
+      if (warning) session.err.print("cordwood storage: {}\n", *warning);
     }
   }
   return {};
@@ -476,7 +478,7 @@ Result<int> storage_format(const cli::Options& options, cli::Session& session) {
   const StorageConfig config = TRY(read_storage_config(options, session));
   const std::string cluster_id = options.values("cluster-id").back();
   const FormatPlan plan = TRY(plan_format(options, config, session));
-  TRY(check_names_to_format(config, session.files));
+  TRY(check_names_to_format(config, session));
   std::vector<std::string> to_do;
   for (const std::string& directory : sorted_directories(config)) {
     const auto meta = storage::read_meta_properties(session.files, directory);

@@ -47,7 +47,7 @@ class BrokerRun {
 
   Result<int> run(BrokerSettings settings) {
     TRY(bind(std::move(settings)));
-    TRY(broker::preflight::check_new_directory_names(process_.disk(), node_->config()));
+    TRY(broker::preflight::check_new_directory_names(process_.disk(), node_->config(), process_.logger()));
     TRY(reject_backup_directories(process_.disk(), node_->config()));
     TRY(node::reject_cluster_directories(process_.disk(), node_->config()));
     TRY(check_data_directories(node_->config()));

@@ -11,6 +11,7 @@
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/group_configs.h"
+#include "broker/configs/roll_limits.h"
 #include "broker/configs/security/dynamic_placeholders.h"
 #include "broker/configs/topic_config_keys.h"
 #include "broker/configs/topic_configs.h"
@@ -172,10 +173,11 @@ Refusal validate(const Config& config, const Image& image, const ResourceChange&
       return {};
     case ResourceType::broker:
       for (const auto& [name, value] : after) {
-        // A placeholder that Kafka has stored must not block the change of another key.
+        // A value that is already stored must not block the change of another key.
         if (const auto old = before.find(name); old != before.end() && old->second == value) continue;
         const Result<void> plain = reject_dynamic_placeholder(name, value);
         if (!plain) return invalid_request(plain.error().what);
+        if (const auto error = check_roll_limit(name, value)) return invalid_request("requirement failed: " + *error);
       }
       if (auto fault = validate_dynamic_broker_configs(config, image, after, resource.name.empty())) {
         return invalid_request(*fault);

@@ -111,6 +111,7 @@ TEST(IncrementalAlterConfigs, AnswersAsKafkaDoes) {
       {kBroker, "1", {{"log.retention.ms", kSet, "7200000"}}, "0 - [log.retention.ms=7200000]"},
       {kBroker, "01", {{"log.retention.ms", kSet, "7200000"}}, "0 - [log.retention.ms=7200000]"},
       {kBroker, "", {{"log.retention.ms", kSet, "7200000"}}, "0 - [log.retention.ms=7200000]"},
+      {kBroker, "", {{"log.roll.ms", kSet, "0"}}, "42 requirement failed: log.roll.ms must be greater than or equal to 1"},
       {kBroker, "1", {{"no.such", kSet, "1"}}, "0 - [no.such=1]"},
       {kBroker, "1", {{"log.dirs", kSet, "x"}}, "42 Cannot update these configs dynamically: [log.dirs]"},
       {kBroker, "1", {{"log.retention.hours", kDelete, kNull}}, "0 -"},

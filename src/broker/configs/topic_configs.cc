@@ -61,6 +61,8 @@ std::optional<ConfigValue> inherited_value(const Config& config, const Image& im
     if (derived < 0) derived = -1;
   } else if (key.name == "segment.ms") {
     derived = first_given(config, image, {{"log.roll.ms", 1}, {"log.roll.hours", kHourMs}});
+    // Earlier releases stored any dynamic value.
+    if (derived < 1) derived = first_given(config, image, {{"log.roll.hours", kHourMs}});
   } else if (key.name == "segment.jitter.ms") {
     derived = first_given(config, image, {{"log.roll.jitter.ms", 1}, {"log.roll.jitter.hours", kHourMs}});
   } else if (key.name == "flush.ms") {

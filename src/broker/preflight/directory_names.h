@@ -3,8 +3,11 @@
 // A properties file has neither quotes nor comments after a value, so both become part of the name.
 #pragma once
 
+#include <optional>
+#include <string>
 #include <string_view>
 
+#include "base/log.h"
 #include "base/result.h"
 #include "broker/config.h"
 #include "io/file_system.h"
@@ -16,7 +19,11 @@ namespace cordwood::broker::preflight {
 Result<void> check_new_directory_name(io::FileSystem& fs, const io::Path& directory, std::string_view key,
                                       std::string_view origin);
 
-// The same for the log directories and the metadata directory of `config`.
-Result<void> check_new_directory_names(io::FileSystem& fs, const Config& config);
+// Returns a warning if that part has a # that may or may not start a comment, as in disk#1.
+std::optional<std::string> describe_possible_comment(io::FileSystem& fs, const io::Path& directory,
+                                                     std::string_view key);
+
+// Applies both to the log directories and the metadata directory of `config`.
+Result<void> check_new_directory_names(io::FileSystem& fs, const Config& config, Logger& logger);
 
 }  // namespace cordwood::broker::preflight

@@ -59,7 +59,7 @@ Result<int> serve_cluster(ProcessRun& process, const broker::Config& config, nod
 
 Result<int> run_cluster(ProcessRun& process, const BrokerSettings& settings) {
   const broker::Config& config = settings.config;
-  TRY(broker::preflight::check_new_directory_names(process.disk(), config));
+  TRY(broker::preflight::check_new_directory_names(process.disk(), config, process.logger()));
   TRY(reject_backup_directories(process.disk(), config));
   TRY(check_data_directories(config));
   ClusterInspectors inspectors(process, settings);

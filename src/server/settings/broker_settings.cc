@@ -11,6 +11,7 @@
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/config_providers.h"
+#include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
@@ -69,21 +70,33 @@ Result<SettingList> read_environment(const SettingSources& sources, Logger& logg
 }
 
 // An override also replaces the variables that give the same thing under another key, which might otherwise win.
-void drop_overridden_variables(const RunBroker& command, const Variables& variables, SettingList& settings) {
+void drop_overridden_variables(const RunBroker& command, const Variables& variables, SettingList& settings,
+                               Logger& logger) {
   const auto is_overridden = [&](std::string_view key) {
     return std::ranges::any_of(command.overrides, [&](const auto& each) { return each.first == key; });
   };
   const auto drop = [&](std::string_view key) {
     std::erase_if(settings, [&](const Setting& each) { return is_from_variable(each) && each.key == key; });
   };
+  const auto drop_synonym = [&](std::string_view key, std::string_view winner) {
+    const Setting* setting = find_setting(settings, key);
+    if (setting != nullptr && is_from_variable(*setting) && !is_overridden(key)) {
+      logger.warn("{} is ignored, because the command line sets {}", setting->origin, winner);
+    }
+    drop(key);
+  };
   const std::vector<std::vector<std::string_view>> synonyms = {
       {"log.dirs", "log.dir"},
       {"node.id", "broker.id"},
       {"log.retention.ms", "log.retention.minutes", "log.retention.hours"},
-      {"log.roll.ms", "log.roll.hours", "log.segment.ms"},
+      {"log.roll.ms", "log.roll.hours"},
       {"log.roll.jitter.ms", "log.roll.jitter.hours"}};
   for (const auto& keys : synonyms) {
-    if (std::ranges::any_of(keys, is_overridden)) std::ranges::for_each(keys, drop);
+    const auto winner = std::ranges::find_if(keys, is_overridden);
+    if (winner == keys.end()) continue;
+    for (const std::string_view key : keys) drop_synonym(key, *winner);
+    // log.segment.ms is only a fallback, so it is replaced but replaces nothing.
+    if (keys.front() == "log.roll.ms") drop_synonym(broker::configs::kSegmentMsAlias, *winner);
   }
   // Outside a container, the variable probably describes another broker.
   if (is_overridden("listeners") && !is_in_container(variables)) drop("advertised.listeners");
@@ -245,7 +258,7 @@ Result<std::vector<Setting>> read_user_settings(const RunBroker& command, const 
                                                 Logger& logger) {
   SettingList settings = TRY(command.properties_file.empty() ? read_environment(sources, logger)
                                                              : read_settings_file(sources, command.properties_file));
-  if (command.properties_file.empty()) drop_overridden_variables(command, sources.variables, settings);
+  if (command.properties_file.empty()) drop_overridden_variables(command, sources.variables, settings, logger);
   for (const auto& [key, value] : command.overrides) settings.push_back({key, value, std::string(kOverrideOrigin)});
   return settings;
 }

@@ -104,7 +104,34 @@ TEST_F(SettingHints, SegmentMsIsAFallbackForRollMs) {
   EXPECT_EQ(segment_ms(load({}, {{"KAFKA_LOG_SEGMENT_MS", "5"}})), 5);
   EXPECT_EQ(segment_ms(load({{"log.roll.ms", "7"}, {"log.segment.ms", "60000"}})), 7);
   EXPECT_TRUE(logger_.contains("is ignored, because Kafka's key 'log.roll.ms' is set"));
-  EXPECT_THAT(message_for("log.segment.ms", "soon"), HasSubstr("change it in --override"));
+}
+
+TEST_F(SettingHints, ARollTimeBelowOneIsNeverUsed) {
+  for (const char* value : {"-1", "0", "soon", ""}) {
+    EXPECT_EQ(segment_ms(load({{"log.segment.ms", value}})), 604'800'000) << value;
+    EXPECT_THAT(logger_.lines().back(), HasSubstr("is ignored, because its value is not a positive number"));
+    EXPECT_EQ(segment_ms(load({{"log.segment.ms", value}}, {{"KAFKA_LOG_ROLL_MS", "7"}})), 7);
+    EXPECT_FALSE(load({{"log.roll.ms", value}})) << value;
+    EXPECT_FALSE(load({{"log.roll.hours", value}})) << value;
+  }
+  EXPECT_EQ(message_for("log.roll.jitter.ms", "-1"),
+            "log.roll.jitter.ms must be greater than or equal to 0; change it in --override");
+}
+
+TEST_F(SettingHints, AVariableThatAnotherKeyOverridesIsNamed) {
+  for (const std::string name : {"KAFKA_LOG_SEGMENT_MS", "KAFKA_LOG_ROLL_MS"}) {
+    EXPECT_EQ(segment_ms(load({{"log.roll.hours", "1"}}, {{name, "5000"}})), 3'600'000);
+    EXPECT_TRUE(logger_.contains("WARN " + name + " is ignored, because the command line sets log.roll.hours"));
+  }
+}
+
+TEST_F(SettingHints, ANewDirectoryWithAHashGetsAWarning) {
+  fs_.create_directories("/old#1").value();
+  for (const char* name : {"/data#fast", "/disk#1/my data", "/old#1/data"}) {
+    MemoryLogger logger;
+    EXPECT_TRUE(broker::preflight::check_new_directory_names(fs_, load({{"log.dirs", name}}).value().config, logger));
+    EXPECT_EQ(logger.contains("WARN log.dirs names a new directory with #"), name[1] == 'd') << name;
+  }
 }
 
 TEST_F(SettingHints, ANumberThatIsTooLargeGetsTheMaximum) {
@@ -118,8 +145,9 @@ TEST_F(SettingHints, OnlyANewDirectoryWithACommentOrQuotesIsRejected) {
     return broker::preflight::check_new_directory_name(fs_, name, "log.dirs", "").has_value();
   };
   fs_.create_directories("/disk #2/data").value();
-  for (const char* name : {"/data  # fast", "/data\t#fast", "/data# fast", "/data ; old", "/data;", "/data // on /b",
-                           "\"/data\"", "'/a", "/b'", "\u201C/data\u201D", "#/data", "/disk #2/data # x"}) {
+  for (const char* name :
+       {"/data  # fast", "/data\t#fast", "/data# fast", "/data ; old", "/data;", "/data // on /b", "\"/data\"", "'/a",
+        "/b'", "\u201C/data\u201D", "#/data", "/data#the fast disk", "/disk #2/data # x"}) {
     EXPECT_FALSE(is_accepted(name)) << name;
   }
   for (const char* name : {"", "/", "/disk #2", "/disk #2/data/", "/disk #2/new", "/o'brien/my data", "/data#1"}) {
