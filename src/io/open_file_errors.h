@@ -8,7 +8,7 @@
 namespace cordwood::io {
 
 // Whether FileSystem::remove_directory_tree() failed only because of such a file, so that it can succeed later.
-// Everything else in the tree has then been removed.
+// The rest of the tree has then been removed. The file itself may have a hidden name, or still its own.
 inline bool is_kept_by_open_file(const Error& error) {
   return error.sys_errno == ENOTEMPTY || error.sys_errno == EEXIST || error.sys_errno == EBUSY;
 }

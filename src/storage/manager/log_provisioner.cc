@@ -8,6 +8,7 @@
 #include "storage/directory_files.h"
 #include "storage/health/log_integrity.h"
 #include "storage/segment/open_files.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 
@@ -162,9 +163,20 @@ Result<void> LogProvisioner::remove(const TopicPartition& partition) {
   return entry ? remove_open_log(*entry) : Result<void>();
 }
 
-Result<void> LogProvisioner::delete_in_place(const TopicPartition& partition, const io::Path& path) {
+Result<void> LogProvisioner::delete_in_place(const TopicPartition& partition, const io::Path& path,
+                                             const io::Path& target) {
   Result<void> deleted = deps_.deleter.delete_now(path);
   if (deleted || !io::is_kept_by_open_file(deleted.error())) return deleted;
+  // The deletions may have freed enough space.
+  if (env_.fs->rename(path, target)) return {};
+  for (const io::DirectoryEntry& entry : TRY(env_.fs->list(path))) {
+    const bool is_of_log = parse_segment_file_name(entry.name).offset || entry.name == kPartitionMetadata ||
+                           entry.name == kLeaderEpochCheckpoint || entry.name == kReplicaHealthFile;
+    if (!is_of_log) continue;
+    return Error{Errc::io,
+                 fmt::format("{} is busy and cannot be deleted, so a new topic with that name would inherit it",
+                             io::join(path, entry.name))};
+  }
   // Only hidden files are left. The deleter must not retry, because a new log may take this name.
   half_created_.emplace(partition, path);
   return {};
@@ -182,7 +194,7 @@ Result<void> LogProvisioner::remove_open_log(const RegisteredLog& entry) {
   deps_.cleaner.resume(partition);
   if (!renamed && renamed.error().code == Errc::no_space) {
     // A full disk may lack the space for the longer name. Deleting the files at once frees some.
-    renamed = delete_in_place(partition, entry.log->directory());
+    renamed = delete_in_place(partition, entry.log->directory(), target);
   }
   const bool was_already_gone =
       !renamed && renamed.error().code == Errc::not_found && !deps_.directories.check_vanished(entry.directory);
@@ -201,7 +213,7 @@ void LogProvisioner::remove_pending_log(const PendingLogPtr& pending) {
     const io::Path target = deleted_path(pending->directory, pending->partition);
     Result<void> renamed = env_.fs->rename(pending->path(), target);
     if (!renamed && renamed.error().code == Errc::no_space)
-      renamed = delete_in_place(pending->partition, pending->path());
+      renamed = delete_in_place(pending->partition, pending->path(), target);
     if (renamed) renamed = env_.fs->sync_directory(pending->log_dir);
     if (renamed) {
       deps_.deleter.delete_after_default_delay(target);

@@ -78,8 +78,9 @@ class LogProvisioner {
   // Returns the online directories, best first.
   std::vector<std::size_t> rank_directories(std::optional<Uuid> preferred) const;
   Result<void> delete_half_created(const TopicPartition& partition) REQUIRES(mu_);
-  // For a disk that is too full to rename the directory.
-  Result<void> delete_in_place(const TopicPartition& partition, const io::Path& path) REQUIRES(mu_);
+  // For a disk that is too full to rename the directory to `target`. Fails if a file of the log stays under `path`.
+  Result<void> delete_in_place(const TopicPartition& partition, const io::Path& path, const io::Path& target)
+      REQUIRES(mu_);
   Result<void> remove_open_log(const RegisteredLog& entry) REQUIRES(mu_);
   void remove_pending_log(const PendingLogPtr& pending) REQUIRES(mu_);
   // Returns a new "-delete" path for the partition's directory.

@@ -71,11 +71,32 @@ TEST(LogProvisioner, AnOpenFileOnAFullNetworkDiskDoesNotTakeItOffline) {
   test.create("t").value();
   test.fs.before_each_call([&](io::FileCall call, const std::string& /*subject*/) {
     if (call == io::FileCall::rename) test.fail(call, ENOSPC);
-    if (call == io::FileCall::remove) test.fail(call, ENOTEMPTY);
+    if (call != io::FileCall::remove) return;
+    test.world.fs->remove_directory_tree("/d0/t-0").value();
+    testing_support::put(*test.world.fs, "/d0/t-0/.nfs0001", "x");
+    test.fail(call, ENOTEMPTY);
   });
   EXPECT_TRUE(test.provisioner.remove(partition_of("t")));
   test.fs.before_each_call(nullptr);
   EXPECT_FALSE(test.directories->is_offline(0));
+}
+
+TEST(LogProvisioner, ABusySegmentOnAFullDiskIsNotLeftToANewTopic) {
+  for (const bool frees_space : {true, false}) {
+    Provisioning test;
+    test.create("t").value();
+    bool is_full = true;
+    test.fs.before_each_call([&](io::FileCall call, const std::string& /*subject*/) {
+      if (call == io::FileCall::rename && is_full) test.fail(call, ENOSPC);
+      if (call != io::FileCall::remove) return;
+      test.fail(call, EBUSY);
+      is_full = !frees_space;
+    });
+    EXPECT_EQ(test.provisioner.remove(partition_of("t")).has_value(), frees_space);
+    test.fs.before_each_call(nullptr);
+    EXPECT_EQ(test.exists("/d0/t-0"), !frees_space);
+    EXPECT_EQ(test.directories->is_offline(0), !frees_space);
+  }
 }
 
 // Moves the log t-0 from /d0 to /d1, and takes /d1 offline during the first rename whose subject contains `trigger`.

@@ -63,13 +63,24 @@ void PartitionDirectoryDeleter::delete_later(const io::Path& path, DurationMs de
   tasks_.run_after(delay, [this, path = path] { delete_or_retry(path); });
 }
 
-void PartitionDirectoryDeleter::delete_or_retry(const io::Path& path) {
-  constexpr DurationMs kOpenFileRetryDelay{5'000};
+void PartitionDirectoryDeleter::delete_or_retry(const io::Path& path, std::int64_t retries) {
+  constexpr DurationMs kFastRetryDelay{5'000};
+  constexpr DurationMs kSlowRetryDelay{600'000};
+  constexpr std::int64_t kMaxFastRetries = 120;
   const Result<void> deleted = delete_now(path);
   if (deleted) return;
   if (io::is_kept_by_open_file(deleted.error())) {
-    env_.logger->debug("{} still has an open file, so its deletion is repeated later", path);
-    return delete_later(path, kOpenFileRetryDelay);
+    if (retries == kMaxFastRetries) {
+      env_.logger->warn(
+          "{} still cannot be deleted: {}. Check whether another process has a file open in it, or something is "
+          "mounted there. The broker tries again every ten minutes",
+          path, deleted.error().message());
+    } else {
+      env_.logger->debug("{} still has an open file, so its deletion is repeated later", path);
+    }
+    tasks_.run_after(retries < kMaxFastRetries ? kFastRetryDelay : kSlowRetryDelay,
+                     [this, path = path, retries] { delete_or_retry(path, retries + 1); });
+    return;
   }
   if (is_out_of_descriptors(deleted.error())) delete_later(path, kShortageRetryDelay);
   if (const std::optional<std::size_t> directory = directories_.index_of(path)) {

@@ -34,7 +34,8 @@ class PartitionDirectoryDeleter {
   void start();
 
   // Deletes the directory in the background. It retries while descriptors are short, and while an open file keeps the
-  // directory on NFS or FUSE. Another error takes the log directory offline.
+  // directory on NFS or FUSE. If that lasts ten minutes, it warns and retries less often. Another error takes the log
+  // directory offline.
   void delete_later(const io::Path& path, DurationMs delay);
   // For a log whose topic settings are unknown: uses the default of file.delete.delay.ms.
   void delete_after_default_delay(const io::Path& path) { delete_later(path, DurationMs{default_delay_ms_}); }
@@ -55,7 +56,8 @@ class PartitionDirectoryDeleter {
     DurationMs delay;
   };
 
-  void delete_or_retry(const io::Path& path);
+  // `retries` counts the earlier attempts that an open file has defeated.
+  void delete_or_retry(const io::Path& path, std::int64_t retries = 0);
   // Returns why files remain in `target`, or an empty string if none do.
   Result<std::string> clear_link_target(const io::Path& target);
 

@@ -50,8 +50,11 @@ TEST(PartitionDirectoryDeleter, WaitsForAFileThatNfsOrFuseKeepsWhileItIsOpen) {
     parts.fail(io::FileCall::remove, sys_errno);
     for (int round = 0; round < 3; ++round) parts.advance(DurationMs{60'000});
     EXPECT_TRUE(parts.exists("/d0/old"));
+    EXPECT_FALSE(parts.world.logger.contains("still cannot be deleted"));
+    for (int round = 0; round < 130; ++round) parts.advance(DurationMs{5'000});
+    EXPECT_TRUE(parts.world.logger.contains("WARN /d0/old still cannot be deleted"));
     parts.fs.disarm();
-    parts.advance(DurationMs{60'000});
+    parts.advance(DurationMs{600'000});
     EXPECT_FALSE(parts.exists("/d0/old"));
     EXPECT_FALSE(parts.directories->is_offline(0));
   }
