@@ -57,11 +57,31 @@ Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path) {
   return Error{Errc::exists, fmt::format("{} is not empty: it contains {}", path, entries.front().name)};
 }
 
+Result<void> mark_incomplete_copy(io::FileSystem& fs, const io::Path& log_dir) {
+  const auto file = TRY(fs.open(io::join(log_dir, kIncompleteCopyFile), io::OpenMode::create));
+  TRY(file->close());
+  return fs.sync_directory(log_dir);
+}
+
+Result<void> mark_complete_copy(io::FileSystem& fs, const io::Path& log_dir) {
+  TRY(fs.remove_file(io::join(log_dir, kIncompleteCopyFile)));
+  return fs.sync_directory(log_dir);
+}
+
+Result<void> expect_complete_copy(io::FileSystem& fs, const io::Path& log_dir) {
+  // The caller reports a directory that it cannot read.
+  const Result<bool> is_marked = fs.exists(io::join(log_dir, kIncompleteCopyFile));
+  if (!is_marked || !*is_marked) return {};
+  return Error{Errc::invalid, fmt::format("{} is an incomplete copy: `cordwood restore` or `cordwood repair --output` "
+                                          "has not finished it. Delete the copy, and run that command again", log_dir)};
+}
+
 std::vector<io::Path> own_paths_in(io::FileSystem& fs, const io::Path& directory) {
   std::vector<io::Path> paths;
   if (const auto entries = list_own_entries(fs, directory)) {
     for (const io::DirectoryEntry& entry : *entries) paths.push_back(io::join(directory, entry.name));
   }
+  std::ranges::partition(paths, [](const io::Path& path) { return io::file_name(path) != kIncompleteCopyFile; });
   return paths;
 }
 

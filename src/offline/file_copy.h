@@ -32,7 +32,19 @@ Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io:
 // Fails with Errc::exists unless `path` is absent or a directory with nothing but the volume's entries (lost+found).
 Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path);
 
+// An empty file in a log directory that `restore` or `repair --output` is writing. A broker would adopt whatever part
+// of the partitions a killed run has left, so it does not start while the file exists.
+inline constexpr std::string_view kIncompleteCopyFile = "cordwood-copy-incomplete";
+
+// Creates and removes that file. Both are durable when they return.
+Result<void> mark_incomplete_copy(io::FileSystem& fs, const io::Path& log_dir);
+Result<void> mark_complete_copy(io::FileSystem& fs, const io::Path& log_dir);
+
+// Fails with Errc::invalid if `log_dir` has that file.
+Result<void> expect_complete_copy(io::FileSystem& fs, const io::Path& log_dir);
+
 // Returns the paths in `directory` that are not the volume's entries, or none if it cannot be listed.
+// kIncompleteCopyFile comes last, so that undo() removes it last.
 std::vector<io::Path> own_paths_in(io::FileSystem& fs, const io::Path& directory);
 
 // Returns true, after a warning, if `entry` is an unreadable folder that is not a partition. The broker ignores such a

@@ -6,11 +6,13 @@
 #include <vector>
 
 #include "offline/offline_testing.h"
+#include "storage/directory_files.h"
 
 namespace cordwood::offline {
 
 extern const cli::Command backup_command;
 extern const cli::Command diff_command;
+extern const cli::Command explain_command;
 extern const cli::Command find_command;
 extern const cli::Command import_command;
 extern const cli::Command repair_command;
@@ -56,6 +58,11 @@ TEST_F(Unserved, ANamedDirectoryIsRead) {
     EXPECT_EQ(run(find_command, {path, "--count"}).out, "67\n") << path;
     EXPECT_EQ(run(find_command, {"/data", std::string(io::file_name(path)), "--count"}).out, "67\n") << path;
     EXPECT_THAT(run(stat_command, {path}).out, HasSubstr("records      67 ")) << path;
+    for (const char* what : {"retention", "compaction"}) {
+      EXPECT_THAT(run(explain_command, {what, path}).out, HasSubstr("log end 67")) << path;
+    }
+    EXPECT_THAT(run(explain_command, {"lookup", path, "--offset", "3"}).out, HasSubstr("result: a batch of")) << path;
+    EXPECT_THAT(run(explain_command, {"start", path}).out, HasSubstr("so the broker would")) << path;
     EXPECT_THAT(run(roll_command, {path}).err, HasSubstr("which no broker opens")) << path;
   }
   copy_partition("/other/mail-0");
@@ -70,6 +77,7 @@ TEST_F(Unserved, ASkippedDirectoryIsNamed) {
   copy_partition(kDeleted);
   for (const CommandRun& done :
        {run(find_command, {"/data"}), run(find_command, {"/data", "news"}), run(stat_command, {"/data"}),
+        run(verify_command, {"/data"}), run(repair_command, {"/data"}), run(explain_command, {"retention", "/data"}),
         run(diff_command, {"/data", "/data"}), run(backup_command, {"/data", "/saved"})}) {
     EXPECT_THAT(done.err, HasSubstr(kDeleted));
   }
@@ -84,6 +92,37 @@ TEST_F(Unserved, AStrayIsBackedUpButIsNotThePartitionOfItsName) {
   EXPECT_EQ(run(diff_command, {"/data", "/back"}).code, 0);
   ASSERT_EQ(run(restore_command, {"/saved", "/topic", "mail"}).code, 0);
   EXPECT_THAT(run(diff_command, {"/data", "/topic"}).out, HasSubstr("mail-0.0a-stray: only in A\n"));
+}
+
+TEST_F(Unserved, TheAdviceForAStrayLeadsToIt) {
+  copy_partition(kStray);
+  ASSERT_EQ(run(backup_command, {"/data", "/saved"}).code, 0);
+  const CommandRun restored = run(restore_command, {"/saved", "/topic", "mail"});
+  EXPECT_EQ(restored.code, 1);
+  EXPECT_THAT(restored.err, HasSubstr("`cordwood import DIR /saved/0/mail-0.0a-stray`"));
+
+  const io::Path path = io::join(kStray, "00000000000000000000.log");
+  std::string log = files_below(fs_, kStray).at(path);
+  log.at(64) ^= 1;
+  put_file(fs_, path, log);
+  const CommandRun verified = run(verify_command, {"/data"});
+  EXPECT_EQ(verified.code, 1);
+  EXPECT_THAT(verified.out, HasSubstr("; no broker opens this directory\n"));
+  EXPECT_THAT(verified.out, testing::Not(HasSubstr("; Kafka ")));
+  EXPECT_THAT(verified.err, HasSubstr("`cordwood repair --dry-run /data/mail-0.0a-stray`"));
+  EXPECT_EQ(run(repair_command, {"--dry-run", kStray}).code, 1);
+}
+
+TEST_F(Unserved, ImportTellsApartATopicThatWasDeletedTwice) {
+  copy_partition(kDeleted);
+  for (const char* other : {"/data/news-0.0c-delete", "/data/news-1.0c-delete"}) {
+    copy_partition(other);
+    storage::write_partition_metadata(fs_, other, Uuid{8, 8}).value();
+    const CommandRun done = run(import_command, {"/data", kDeleted, other});
+    EXPECT_EQ(done.code, 1);
+    EXPECT_THAT(done.err, HasSubstr("2 different topics named news"));
+    EXPECT_THAT(done.err, HasSubstr(std::string(": ") + other + ")"));
+  }
 }
 
 TEST_F(Unserved, ADeletedPartitionIsImportedAndStays) {

@@ -45,6 +45,15 @@ def test_a_backup_is_not_a_data_directory(log_dirs, targets, tmp_path, cordwood,
     assert fingerprint(tmp_path / "bk") == before
 
 
+@pytest.mark.parametrize(("folder", "flags"), [("copy", []), ("copy/controller", ["--brokers", "3"])])
+def test_an_incomplete_copy_does_not_start(folder, flags, tmp_path, cordwood):
+    (tmp_path / folder).mkdir(parents=True)
+    (tmp_path / folder / "cordwood-copy-incomplete").touch()
+    done = cordwood(*QUIET, "--data-dir", "copy", *flags, check=False, env=environment())
+    assert done.returncode == 1
+    assert f"{folder} is an incomplete copy" in done.stderr
+
+
 def test_a_formatted_directory_starts_although_it_holds_a_backup(tmp_path, cordwood):
     log_of_start(tmp_path, "--data-dir", "data")
     cordwood("backup", "data", "bk")

@@ -181,9 +181,15 @@ class Backup {
       bytes += task.result.size;
       if (task.was_linked) ++linked;
     }
-    TRY(note_offsets(session_.files, to_, manifest.files));
-    TRY(sync_names());
-    TRY(io::write_file_atomically(session_.files, io::join(to_, kManifest), as_bytes(to_text(manifest))));
+    // The manifest comes last, and nothing is restored without it.
+    const auto write_manifest = [&]() -> Result<void> {
+      TRY(note_offsets(session_.files, to_, manifest.files));
+      TRY(sync_names());
+      return io::write_file_atomically(session_.files, io::join(to_, kManifest), as_bytes(to_text(manifest)));
+    };
+    if (const Result<void> written = write_manifest(); !written) {
+      return undo(session_.files, own_paths_in(session_.files, to_), written.error());
+    }
     // The manifest lists the topics, so it is as private as the listing of the log directory.
     if (const auto mode = mode_for_copy(session_.files, first_log_dir, CopyUse::backup)) {
       TRY(set_mode(io::join(to_, kManifest), FileMode{mode->bits & 0666}));
@@ -449,6 +455,7 @@ void warn_of_other_nodes(Session& session, const DataDirectory& data) {
 
 Result<int> copy_node(const Options& options, Session& session, const DataDirectory& data, const io::Path& to,
                       std::string_view label) {
+  for (const LogDirOnDisk& log_dir : data.log_dirs) TRY(expect_complete_copy(session.files, log_dir.path));
   for (const std::string& warning : data.warnings) session.err.print("cordwood backup: {}\n", warning);
   for (const PartitionOnDisk& partition : data.partitions) {
     const auto warning = describe_marked_replica(session.files, partition.directory);

@@ -25,6 +25,7 @@
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
+#include "storage/log/retention.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/recovery/orphaned_aborts.h"
 #include "storage/segment/segment_file_name.h"
@@ -111,6 +112,45 @@ Result<void> require_all_markers(io::FileSystem& fs, const io::Path& path, const
                            path, *check.first_lost_marker)};
 }
 
+// Returns the id, the time of the last write and the directories of one topic, so that the user can recognize it.
+std::string describe_source_topic(io::FileSystem& fs, const std::vector<Imported>& sources, const Uuid& topic_id) {
+  std::string directories;
+  TimestampMs last_write{0};
+  for (const Imported& source : sources) {
+    if (source.topic_id != topic_id) continue;
+    directories += " " + source.from;
+    for (const io::Path& path : own_paths_in(fs, source.from)) {
+      if (!path.ends_with(storage::kLogSuffix)) continue;
+      if (const auto status = fs.status(path)) last_write = std::max(last_write, status->modified);
+    }
+  }
+  return fmt::format("id {}, last written {}:{}", topic_id.to_string(), storage::describe_time(last_write), directories);
+}
+
+// A topic that was deleted twice leaves two sets of directories, which only their topic ids tell apart.
+Result<void> require_one_topic_per_name(io::FileSystem& fs, const std::vector<Imported>& sources) {
+  std::map<std::string, std::set<Uuid>> ids_by_name;
+  for (const Imported& source : sources) {
+    if (source.topic_id) ids_by_name[source.partition.topic].insert(*source.topic_id);
+  }
+  for (const auto& [name, ids] : ids_by_name) {
+    if (ids.size() == 1) continue;
+    std::string topics;
+    for (const Uuid& id : ids) topics += fmt::format(" ({})", describe_source_topic(fs, sources, id));
+    return Error{Errc::invalid, fmt::format("the directories belong to {} different topics named {}, as when a topic is "
+                                            "deleted and created again. Pass the directories of only one of them:{}",
+                                            ids.size(), name, topics)};
+  }
+  std::map<TopicPartition, io::Path> seen;
+  for (const Imported& source : sources) {
+    const auto [first, is_new] = seen.emplace(source.partition, source.from);
+    if (is_new) continue;
+    return Error{Errc::invalid,
+                 fmt::format("{} and {} are the same partition. Pass only one of them", first->second, source.from)};
+  }
+  return {};
+}
+
 Result<std::vector<Imported>> import_sources(Session& session, const DataDirectory& data,
                                              const std::vector<std::string>& paths) {
   io::FileSystem& fs = session.files;
@@ -142,8 +182,13 @@ Result<std::vector<Imported>> import_sources(Session& session, const DataDirecto
       source.topic_id_error = id.error();
     }
     source.log_dir = TRY(log_dir_of_source(fs, path));
+    TRY(expect_complete_copy(fs, source.log_dir));
     if (data.image->topic(source.partition.topic) != nullptr) {
-      return Error{Errc::exists, fmt::format("topic {} already exists", source.partition.topic)};
+      const char* advice = path.ends_with("-delete")
+                               ? ". Move the -delete directories out of the log directory, because a running broker "
+                                 "removes them. Then delete the topic, and import them again"
+                               : "";
+      return Error{Errc::exists, fmt::format("topic {} already exists{}", source.partition.topic, advice)};
     }
     // The producer ids in its records are not renumbered, so they would name this broker's own producers.
     if (source.partition.topic == metadata::kTransactionState && data.image->next_producer_id > 0) {
@@ -153,12 +198,9 @@ Result<std::vector<Imported>> import_sources(Session& session, const DataDirecto
     }
     const io::Path target = io::join(data.first_partition_dir(), source.partition.to_string());
     if (TRY(fs.exists(target))) return Error{Errc::exists, fmt::format("{} already exists", target)};
-    for (const Imported& other : sources) {
-      if (other.partition == source.partition)
-        return Error{Errc::invalid, fmt::format("{} and {} are the same partition", other.from, path)};
-    }
     sources.push_back(std::move(source));
   }
+  TRY(require_one_topic_per_name(fs, sources));
   TRY(recover_topic_ids(session, sources));
   for (const Imported& source : sources) {
     if (!source.topic_id || data.image->topic(*source.topic_id) == nullptr) continue;

@@ -21,6 +21,7 @@
 #include "datadir/named_paths.h"
 #include "datadir/rendering.h"
 #include "datadir/session_clock.h"
+#include "datadir/unserved_partitions.h"
 #include "datadir/volume_entries.h"
 #include "offline/backup/backup_manifest.h"
 #include "offline/backup/cluster_backup.h"
@@ -122,6 +123,7 @@ class Restore {
   Result<std::set<TopicPartition>> choose_partitions(const std::vector<std::string>& words) const {
     std::set<TopicPartition> partitions = all_partitions();
     const std::vector<TopicPartition> available(partitions.begin(), partitions.end());
+    for (const std::string& word : words) name_strays(word);
     const std::vector<PartitionChoice> choices = TRY(parse_choices(words, available));
     std::erase_if(partitions, [&](const TopicPartition& partition) {
       return std::ranges::none_of(choices, [&](const PartitionChoice& choice) { return choice.matches(partition); });
@@ -163,8 +165,11 @@ class Restore {
     const bool may_be_member = role == NodeRole::member || role == NodeRole::unknown;
     if (may_be_member) TRY(mark_targets());
     TRY(copy_files([&](const BackedUpFile& file) {
+      if (file.path == storage::kMetaProperties) return false;
       return !may_be_member || (file.path != storage::kCleanShutdown && file.path != storage::kRestoredFile);
     }));
+    // Kafka ignores the mark of an incomplete copy, but it does not start without this file.
+    TRY(copy_files([](const BackedUpFile& file) { return file.path == storage::kMetaProperties; }));
     if (const auto file = std::ranges::find_if(files_, is_of_volume); file != files_.end()) {
       warn(fmt::format("skipped the files that belong to the old volume, such as {}",
                        io::join(backup_, file->entry->name)));
@@ -263,6 +268,22 @@ class Restore {
   io::Path source(std::size_t log_dir) const { return io::join(backup_, std::to_string(log_dir)); }
   void warn(const std::string& text) { session_.err.print("cordwood restore: {}\n", text); }
 
+  // A stray directory may hold the records that the user is looking for.
+  void name_strays(const std::string& word) const {
+    std::set<io::Path> strays;
+    for (const BackedUpFile& file : files_) {
+      if (!is_stray_or_deleted(file.directory)) continue;
+      const TopicPartition partition = storage::parse_partition_directory(file.directory)->partition;
+      if (parse_choices({word}, {&partition, 1})) strays.insert(io::join(source(file.log_dir), file.directory));
+    }
+    for (const io::Path& path : strays) {
+      session_.err.print(
+          "cordwood restore: skipped {0}, which no broker served. To make it a topic, run "
+          "`cordwood import DIR {0}`\n",
+          path);
+    }
+  }
+
   // The restore is complete by now, so a failure here must not undo it.
   void warn_of_stale_offsets() {
     const auto warnings = describe_stale_offsets(fs_, targets_);
@@ -281,7 +302,10 @@ class Restore {
   }
 
   Result<void> create_targets() {
-    for (std::size_t i = 0; i < targets_.size(); ++i) TRY(create_directory_like(fs_, source(i), targets_[i]));
+    for (std::size_t i = 0; i < targets_.size(); ++i) {
+      TRY(create_directory_like(fs_, source(i), targets_[i]));
+      TRY(mark_incomplete_copy(fs_, targets_[i]));
+    }
     return {};
   }
 
@@ -511,6 +535,11 @@ void print_restored(const cli::Options& options, cli::Session& session, std::int
   session.out.write(out);
 }
 
+Result<void> mark_complete_copies(io::FileSystem& fs, const std::vector<io::Path>& targets) {
+  for (const io::Path& target : targets) TRY(mark_complete_copy(fs, target));
+  return {};
+}
+
 Result<void> require_directory_count(std::size_t in_backup, std::size_t given) {
   if (in_backup == given) return {};
   return Error{Errc::invalid, fmt::format("the number of log directories is {} in the backup but {} on the command "
@@ -626,7 +655,7 @@ Result<int> restore_cluster(const cli::Options& options, cli::Session& session, 
                                               partition.to_string()));
     }
     for (const io::Path& root : roots) TRY(fs.sync_directory(root));
-    return {};
+    return mark_complete_copies(fs, made);
   };
   if (const Result<void> restored = restore_all(); !restored) {
     std::erase_if(made, [&](const io::Path& folder) { return mount_points.contains(folder); });
@@ -691,8 +720,9 @@ Result<int> restore_backup(const cli::Options& options, cli::Session& session) {
   }
 
   const OwnRetention retention = options.has("keep-all") ? OwnRetention::drop : OwnRetention::carry_over;
-  const Result<void> restored =
+  Result<void> restored =
       is_whole ? restore_node(session, restore, targets) : restore.restore_partitions(partitions, retention);
+  if (restored) restored = mark_complete_copies(session.files, targets);
   if (!restored) return restore.remove_partial_copy(restored.error());
 
   const auto meta = storage::read_meta_properties(session.files, targets.front());

@@ -7,11 +7,13 @@
 #include <array>
 
 #include "broker/broker.h"
+#include "broker/configs/topic_configs.h"
 #include "command/command.h"
 #include "command/help.h"
 #include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
 #include "datadir/rendering.h"
+#include "datadir/unserved_partitions.h"
 #include "io/overlay_file_system.h"
 #include "offline/check/retention_summary.h"
 #include "offline/check/start_forecast.h"
@@ -288,6 +290,50 @@ Result<void> explain_lookup_of(const Explaining& e, const storage::PartitionLog&
   return {};
 }
 
+Result<void> explain_log(const Explaining& e, std::string_view what, const storage::PartitionLog& log,
+                         const PartitionOnDisk& on_disk, const LookupTarget& target) {
+  if (what == "retention") return explain_retention_of(e, log);
+  return what == "lookup" ? explain_lookup_of(e, log, target) : explain_compaction_of(e, log, on_disk);
+}
+
+void explain_start_of_unserved(const Explaining& e, const PartitionOnDisk& on_disk) {
+  using Kind = storage::PartitionDirectoryName::Kind;
+  const std::string says = fmt::format("{} is {}, so the broker would {}", on_disk.directory,
+                                       describe_unserved(on_disk.kind),
+                                       on_disk.kind == Kind::stray     ? "keep it and not serve it"
+                                       : on_disk.kind == Kind::deleted ? "delete it"
+                                                                       : "serve it only when the move is complete");
+  std::string out;
+  if (e.json) {
+    JsonLine line = explain_line(out, "start", on_disk.partition);
+    line.text("says", says);
+    line.end();
+  }
+  e.session.out.write(e.json ? out : says + "\n");
+}
+
+// LogManager does not load such a directory. The metadata and the checkpoints describe another log of the same name.
+Result<void> explain_unserved(const Explaining& e, std::string_view what, const PartitionOnDisk& on_disk,
+                              const LookupTarget& target) {
+  if (what == "start") {
+    explain_start_of_unserved(e, on_disk);
+    return {};
+  }
+  e.session.err.print("cordwood explain: {} is {}. It is explained as if it were served, with the broker's settings\n",
+                      on_disk.directory, describe_unserved(on_disk.kind));
+  SessionClock clock(e.session.clock);
+  MemoryLogger quiet;
+  const storage::LogEnvironment environment{
+      .fs = &e.session.files, .clock = &clock, .random = &e.session.random, .logger = &quiet};
+  storage::OpenOptions options;
+  options.config = broker::configs::make_log_config(e.data.config, {}, on_disk.partition.topic);
+  const auto log = TRY(storage::PartitionLog::open(environment, on_disk.directory, on_disk.partition, options));
+  log->set_high_watermark(log->log_end_offset());
+  Result<void> explained = explain_log(e, what, *log, on_disk, target);
+  log->close_abruptly();
+  return explained;
+}
+
 // The first line of `explain start`: whether the start is rejected, and if not, where its metadata comes from.
 void explain_outcome(const Explaining& e, const broker::preflight::Findings& findings, TrialStart& trial) {
   const auto rejection = std::ranges::find_if(findings, &broker::preflight::Finding::rejects_start);
@@ -410,8 +456,21 @@ Result<int> explain_directory(const Options& options, Session& outer) {
 
   DataDirectory data = TRY(open_data_directory(overlay, options.words()[1], *config));
   const std::vector<std::string> choices(options.words().begin() + 2, options.words().end());
-  const auto partitions = TRY(choose(data, choices));
+  const ReadChoice choice = TRY(choose_to_read(data, choices));
+  const Explaining explaining{session, data, clock.now(), options.has("json")};
+  for (const PartitionOnDisk* skipped : choice.skipped) {
+    session.err.print("cordwood explain: {}\n", describe_skipped(*skipped));
+  }
+  std::vector<const PartitionOnDisk*> partitions;
+  for (const PartitionOnDisk* partition : choice.partitions) {
+    if (partition->kind == storage::PartitionDirectoryName::Kind::current) {
+      partitions.push_back(partition);
+    } else {
+      TRY(explain_unserved(explaining, what, *partition, target));
+    }
+  }
   for (const std::string& warning : data.warnings) session.err.print("cordwood explain: {}\n", warning);
+  if (partitions.empty() && !choice.partitions.empty()) return 0;
   if (!data.has_metadata && what != "start") {
     session.err.print(
         "cordwood explain: no metadata log was found, so topic overrides are unknown and the broker's "
@@ -436,7 +495,6 @@ Result<int> explain_directory(const Options& options, Session& outer) {
       if (warning) session.err.print("cordwood explain: {}\n", *warning);
     }
   }
-  const Explaining explaining{session, data, clock.now(), options.has("json")};
   if (what == "start") {
     TRY(explain_start(explaining, *config, partitions));
     return 0;
@@ -446,16 +504,7 @@ Result<int> explain_directory(const Options& options, Session& outer) {
   for (const PartitionOnDisk* partition : partitions) {
     if (session.out.failed() || session.interrupted) break;
     auto log = logs->find(partition->partition);
-    Result<void> explained;
-    if (!log) {
-      explained = log.error();
-    } else if (what == "retention") {
-      explained = explain_retention_of(explaining, **log);
-    } else if (what == "lookup") {
-      explained = explain_lookup_of(explaining, **log, target);
-    } else {
-      explained = explain_compaction_of(explaining, **log, *partition);
-    }
+    const Result<void> explained = log ? explain_log(explaining, what, **log, *partition, target) : Result<void>(log.error());
     if (!explained) session.err.print("cordwood explain: skipped: {}\n", explained.error().message());
   }
   return 0;

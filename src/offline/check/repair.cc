@@ -150,9 +150,12 @@ class Repair {
       settings = *std::move(read);
     const std::map<io::Path, Membership> memberships = memberships_of(fs_, log_dirs, settings);
     for (Place& place : places_) place.membership = memberships.at(place.log_dir);
-    if (output && !is_dry_) TRY(copy_to(*output));
     makes_copy_ = output.has_value();
-    for (const Place& place : places_) TRY(mend(place));
+    if (output && !is_dry_) {
+      TRY(repair_copy(*output));
+    } else {
+      for (const Place& place : places_) TRY(mend(place));
+    }
     report_.print_summary(totals_);
     if (report_.has_failed()) return 2;
     return totals_.has_lost ? 1 : 0;
@@ -176,17 +179,24 @@ class Repair {
       if (at != places_.end()) {
         at->partitions.push_back(path);
       } else {
+        TRY(expect_complete_copy(fs_, log_dir));
         places_.push_back({log_dir, false, {path}});
       }
       return {};
     }
+    TRY(expect_complete_copy(fs_, path));
     Place place{path, true, {}};
     for (const io::DirectoryEntry& entry : entries) {
       const auto name = storage::parse_partition_directory(entry.name);
       const bool is_directory = entry.kind == io::DirectoryEntry::Kind::directory ||
                                 entry.kind == io::DirectoryEntry::Kind::symlink_to_directory;
-      if (is_directory && name && name->kind == storage::PartitionDirectoryName::Kind::current)
+      if (!is_directory || !name) continue;
+      if (name->kind == storage::PartitionDirectoryName::Kind::current) {
         place.partitions.push_back(io::join(path, entry.name));
+      } else {
+        session_.err.print("cordwood repair: skipped {}, which is {}. To repair it, pass its path\n",
+                           io::join(path, entry.name), describe_unserved(name->kind));
+      }
     }
     // The folders of a cluster's brokers are named like the partitions of a topic "broker".
     const std::string advice = local_cluster_advice(fs_, path);
@@ -201,20 +211,30 @@ class Repair {
 
   // --- the copy ---
 
-  // From here on the copy is what is mended.
-  Result<void> copy_to(const io::Path& to) {
+  Result<void> repair_copy(const io::Path& to) {
     if (places_.size() != 1)
       return Error{Errc::invalid,
                    "--output requires a single log directory, or partitions of "
                    "a single log directory"};
     TRY(expect_nothing_at(fs_, to));
     Place& place = places_.front();
-    ByteCount total;
     const std::vector<io::Path> roots = place.is_whole ? std::vector{place.log_dir} : place.partitions;
-    const Inside inside = place.is_whole ? Inside::log_dir : Inside::partition;
     for (const io::Path& root : roots) TRY(expect_outside(fs_, to, root));
-    for (const io::Path& root : roots) total += TRY(size_below(root, inside));
     if (!TRY(fs_.exists(to))) TRY(create_directory_like(fs_, place.log_dir, to));
+    // A start would truncate the copy at its corruption, so it stays marked until it is repaired.
+    Result<void> done = mark_incomplete_copy(fs_, to);
+    if (done) done = copy_to(place, roots, to);
+    if (done) done = mend(place);
+    if (done) done = mark_complete_copy(fs_, to);
+    if (!done) return undo(fs_, own_paths_in(fs_, to), done.error());
+    return {};
+  }
+
+  // Afterwards `place` describes the copy.
+  Result<void> copy_to(Place& place, const std::vector<io::Path>& roots, const io::Path& to) {
+    const Inside inside = place.is_whole ? Inside::log_dir : Inside::partition;
+    ByteCount total;
+    for (const io::Path& root : roots) total += TRY(size_below(root, inside));
     Progress progress(session_, "copy", total);
     for (const io::Path& root : roots)
       TRY(copy_tree(root, place.is_whole ? to : io::join(to, io::file_name(root)), inside, progress));
@@ -240,8 +260,11 @@ class Repair {
 
   Result<void> copy_tree(const io::Path& from, const io::Path& to, Inside inside, Progress& progress) {
     if (!TRY(fs_.exists(to))) TRY(create_directory_like(fs_, from, to));
-    for (const io::DirectoryEntry& entry : TRY(list_own_entries(fs_, from))) {
-      if (session_.interrupted) return Error{Errc::closed, "interrupted: the copy is incomplete"};
+    std::vector<io::DirectoryEntry> entries = TRY(list_own_entries(fs_, from));
+    // Kafka ignores the mark of an incomplete copy, but it does not start without this file.
+    std::ranges::stable_sort(entries, {}, [](const auto& entry) { return entry.name == storage::kMetaProperties; });
+    for (const io::DirectoryEntry& entry : entries) {
+      if (session_.interrupted) return Error{Errc::closed, "interrupted"};
       TRY(expect_reachable(from, entry));
       if (inside == Inside::log_dir && skips_in_copy(session_, "repair", from, entry)) continue;
       if (inside == Inside::log_dir && entry.name == kInspectorTokenFile) continue;
@@ -306,7 +329,13 @@ class Repair {
       const Result<void> mended = is_stray_or_deleted(io::file_name(partition))
                                       ? repair_unserved(place, partition, progress)
                                       : mend_partition(place, partition, data, checkpoints, progress);
-      if (!mended) report_.fail(partition, mended.error());
+      if (mended) continue;
+      // A copy has no quarantine directory, so a repair that stopped halfway may have left it without some records.
+      const Errc code = mended.error().code;
+      if (makes_copy_ && !is_dry_ && (code == Errc::no_space || code == Errc::io || code == Errc::closed)) {
+        return mended.error();
+      }
+      report_.fail(partition, mended.error());
     }
     progress.clear();
     for (auto& [name, state] : checkpoints) TRY(mend_checkpoint(place, name, state));
@@ -513,6 +542,7 @@ class Repair {
     totals_.has_lost = totals_.has_lost || plan.loses_something();
     if (!is_dry_) {
       const Result<void> mended = carry_out_plan(place, plan, data, checkpoints);
+      if (!mended && makes_copy_) return mended.error();
       if (!mended)
         return Error{mended.error().code,
                      mended.error().message() +

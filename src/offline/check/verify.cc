@@ -21,6 +21,7 @@
 #include "offline/check/start_forecast.h"
 #include "offline/check/trial_start.h"
 #include "offline/dump/java_text.h"
+#include "offline/file_copy.h"
 #include "offline/progress.h"
 #include "offline/replica/membership.h"
 #include "offline/replica/replica_faults.h"
@@ -140,7 +141,10 @@ class Verify {
           "cordwood verify: other brokers have replicas. Run `cordwood repair` on the stopped broker: it "
           "changes no record, and the broker copies the missing ones at its next start\n");
     }
-    if (damages_ > missing + replica_damages_ && !is_json_)
+    for (const io::Path& directory : is_json_ ? std::set<io::Path>() : corrupt_unserved_) {
+      session_.err.print("cordwood verify: run `cordwood repair --dry-run {}` to see what a repair would keep\n", directory);
+    }
+    if (damages_ > missing + replica_damages_ + unserved_damages_ && !is_json_)
       session_.err.print(
           "cordwood verify: run `cordwood repair --dry-run` to see "
           "what a repair would keep\n");
@@ -185,7 +189,8 @@ class Verify {
       const auto name = storage::parse_partition_directory(io::file_name(task.directory));
       if (!name) continue;
       const Membership& membership = memberships.at(io::Path(io::parent_of(task.directory)));
-      task.has_other_replicas = membership.has_other_replicas(name->partition);
+      task.has_other_replicas =
+          !is_stray_or_deleted(io::file_name(task.directory)) && membership.has_other_replicas(name->partition);
       task.leader_epoch = membership.leader_epoch(name->partition);
       const auto health = storage::read_replica_health(session_.files, task.directory);
       if (!health) fail(task.directory, health.error());
@@ -293,6 +298,9 @@ class Verify {
     }
     const auto entries = session_.files.list(place);
     if (!entries) return fail(place, entries.error());
+    if (const Result<void> complete = expect_complete_copy(session_.files, place); !complete) {
+      return fail(place, complete.error());
+    }
     for (const io::DirectoryEntry& entry : *entries) {
       if (const Result<void> reachable = expect_reachable(place, entry); !reachable) fail(place, reachable.error());
     }
@@ -319,12 +327,15 @@ class Verify {
     for (const io::DirectoryEntry& entry : *entries) {
       if (entry.kind == io::DirectoryEntry::Kind::file || entry.kind == io::DirectoryEntry::Kind::other) continue;
       const auto name = storage::parse_partition_directory(entry.name);
-      // What was deleted is not closed in order, and no start reads it.
-      if (!name || entry.name.ends_with("-delete")) continue;
+      if (!name) continue;
       const io::Path directory = io::join(place, entry.name);
-      // Nor half a copy of a log that moves (storage/manager/log_move.h).
-      if (entry.name.ends_with("-future") && !session_.files.status(io::join(directory, storage::kPartitionMetadata)))
+      // No start reads a deleted log, which is not closed in order, or half a copy of a log that moves (log_move.h).
+      if (entry.name.ends_with("-delete") ||
+          (entry.name.ends_with("-future") && !session_.files.status(io::join(directory, storage::kPartitionMetadata)))) {
+        session_.err.print("cordwood verify: skipped {}, which is {}. To check it, pass its path\n", directory,
+                           describe_unserved(name->kind));
         continue;
+      }
       add_partition(directory, facts, "");
     }
   }
@@ -457,11 +468,28 @@ class Verify {
   }
 
   void found(const io::Path& directory, const CheckFinding& finding) {
+    if (is_stray_or_deleted(io::file_name(directory))) return found_in_unserved(directory, finding);
     if (finding.weight == CheckFinding::Weight::damage) ++damages_;
     if (is_json_) {
       session_.out.write(json_of(directory, finding, storage::next_start_action(finding)));
     } else {
       session_.out.print("{}/{}\n", directory, storage::describe(finding));
+    }
+  }
+
+  // Neither Cordwood nor Kafka opens such a directory, and `repair` takes it only by its path.
+  void found_in_unserved(const io::Path& directory, CheckFinding finding) {
+    if (finding.weight == CheckFinding::Weight::damage) {
+      ++damages_;
+      ++unserved_damages_;
+      corrupt_unserved_.insert(directory);
+    }
+    finding.kafka.clear();
+    if (is_json_) {
+      session_.out.write(json_of(directory, finding, "not opened"));
+    } else {
+      session_.out.print("{}/{}; no broker opens this directory\n", directory,
+                         storage::describe(finding, storage::Describe::finding));
     }
   }
 
@@ -491,6 +519,8 @@ class Verify {
   std::int64_t bytes_ = 0;
   std::int64_t damages_ = 0;
   std::int64_t replica_damages_ = 0;  // those of damages_ that other replicas can repair
+  std::int64_t unserved_damages_ = 0;  // those of damages_ in stray and deleted directories
+  std::set<io::Path> corrupt_unserved_;
   std::int64_t missing_without_replicas_ = 0;
   bool could_not_look_ = false;
   std::vector<std::vector<io::Path>> log_dirs_;  // the log directories of each argument

@@ -310,9 +310,9 @@ class FindOutput {
   Result<int> finish(const PiecePlan& plan) {
     progress_.clear();
     for (const std::string& warning : plan.warnings()) session_.err.print("cordwood find: skipped: {}\n", warning);
-    if (error_) return *error_;
+    if (error_) return extract_.discard(session_.files, *error_);
     if (wish_.as_segment) {
-      TRY(extract_.finish(session_.files));
+      if (const auto done = extract_.finish(session_.files); !done) return extract_.discard(session_.files, done.error());
       session_.out.print("Wrote {} to {}\n", counted(found_, "record"), wish_.to);
     }
     if (wish_.count_only) session_.out.print("{}\n", found_);

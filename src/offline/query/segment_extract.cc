@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "offline/file_copy.h"
 #include "record/builder.h"
 #include "storage/index/index_builder.h"
 #include "storage/segment/segment_file_name.h"
@@ -64,6 +65,7 @@ Result<void> SegmentExtract::write(io::FileSystem& fs, const io::Path& to, const
   Target& target = at->second;
   if (fresh) {
     target.directory = io::join(to, partition.partition.to_string());
+    if (!TRY(fs.exists(target.directory))) created_.push_back(target.directory);
     TRY(fs.create_directories(target.directory));
     for (const io::DirectoryEntry& entry : TRY(fs.list(target.directory))) {
       if (entry.name.ends_with(storage::kLogSuffix)) {
@@ -80,6 +82,9 @@ Result<void> SegmentExtract::write(io::FileSystem& fs, const io::Path& to, const
     TRY(close_segment(fs, target));
     const io::Path path = io::join(target.directory, storage::segment_file_name(base, storage::kLogSuffix));
     target.file = TRY(fs.open(path, io::OpenMode::create_new));
+    for (const std::string_view suffix : {storage::kLogSuffix, storage::kOffsetIndexSuffix, storage::kTimeIndexSuffix}) {
+      created_.push_back(io::join(target.directory, storage::segment_file_name(base, suffix)));
+    }
     target.base = base;
     target.end = FilePosition{0};
   }
@@ -102,6 +107,11 @@ Result<void> SegmentExtract::close_segment(io::FileSystem& fs, const Target& tar
   TRY(write(storage::kOffsetIndexSuffix, indexes.offset_index()));
   TRY(write(storage::kTimeIndexSuffix, indexes.time_index(storage::IndexBuilder::Closing::yes)));
   return storage::write_epoch_checkpoint(fs, io::join(target.directory, storage::kLeaderEpochCheckpoint), target.epochs);
+}
+
+Error SegmentExtract::discard(io::FileSystem& fs, const Error& why) {
+  targets_.clear();
+  return created_.empty() ? why : undo(fs, created_, why);
 }
 
 Result<void> SegmentExtract::finish(io::FileSystem& fs) {

@@ -45,6 +45,8 @@ class SegmentExtract {
   // Batches of a partition come in the order of their offsets. Errors: exists when the directory holds a log already; io.
   Result<void> write(io::FileSystem& fs, const io::Path& to, const PartitionOnDisk& partition, Offset base, BytesView batch);
   Result<void> finish(io::FileSystem& fs);  // durable, and with indexes
+  // After a failure, deletes the new directories and segments. Returns `why`, extended by the outcome.
+  Error discard(io::FileSystem& fs, const Error& why);
 
  private:
   struct Target {
@@ -57,6 +59,7 @@ class SegmentExtract {
   static Result<void> close_segment(io::FileSystem& fs, const Target& target);
 
   std::map<TopicPartition, Target> targets_;
+  std::vector<io::Path> created_;
 };
 
 }  // namespace cordwood::offline

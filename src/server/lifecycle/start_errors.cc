@@ -12,6 +12,8 @@
 
 #include "io/file_system.h"
 #include "offline/backup/backup_manifest.h"
+#include "offline/backup/cluster_backup.h"
+#include "offline/file_copy.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::server {
@@ -97,6 +99,9 @@ Result<void> reject_backup_directories(io::FileSystem& files, const broker::Conf
   std::vector<io::Path> directories = config.log_dirs;
   if (!config.metadata_log_dir.empty()) directories.push_back(config.metadata_log_dir);
   for (const io::Path& directory : directories) {
+    TRY(offline::expect_complete_copy(files, directory));
+    // The restore of a whole cluster completes the controller's directory last.
+    TRY(offline::expect_complete_copy(files, io::join(directory, offline::kControllerNode)));
     const auto contains = [&](std::string_view name) {
       const Result<bool> exists = files.exists(io::join(directory, name));
       return exists && *exists;

@@ -16,7 +16,8 @@ Error explain_inspector_error(const Error& error);
 // For a listener whose port the inspector has taken.
 Error explain_port_conflict(const Error& error);
 
-// Fails if a data directory is a backup from `cordwood backup` that no broker has formatted. It writes nothing.
+// Fails if a data directory is a backup from `cordwood backup` that no broker has formatted, or the copy that a killed
+// `restore` or `repair --output` has left. It writes nothing.
 Result<void> reject_backup_directories(io::FileSystem& files, const broker::Config& config);
 
 // Fails if this user can write to none of the log directories, or not to the metadata directory. It writes nothing. A
