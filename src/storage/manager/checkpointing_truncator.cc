@@ -31,11 +31,15 @@ Result<void> CheckpointingTruncator::truncate_as_follower(const TopicPartition& 
 }
 
 Result<void> CheckpointingTruncator::restart_as_follower(const TopicPartition& partition, Offset offset) {
-  return run_as_follower(partition, [offset](PartitionLog& log) -> Result<void> {
+  Result<void> flushed;
+  TRY(run_as_follower(partition, [&](PartitionLog& log) -> Result<void> {
     TRY(log.truncate_fully_and_start_at(offset));
     // This raises the recovery point. Otherwise a recovery would take the offsets before the start for a lost segment.
-    return log.flush();
-  });
+    flushed = with_room(open_files_, [&] { return log.flush(); });
+    // The log stays open then, so the cleaner and the checkpoints must still learn of the truncation.
+    return !flushed && is_out_of_descriptors(flushed.error()) ? Result<void>() : flushed;
+  }));
+  return flushed;
 }
 
 Result<void> CheckpointingTruncator::run_as_follower(const TopicPartition& partition,
@@ -53,9 +57,9 @@ Result<void> CheckpointingTruncator::run_as_follower(const TopicPartition& parti
   cleaner_.resume(partition);
   if (!truncated || !directory) return truncated;
   // After an unclean election, the old high watermark would cover records that are not committed yet.
-  Result<void> written = checkpoints_.write(*directory, log->high_watermark() < high_watermark
-                                                            ? CheckpointFiles::all
-                                                            : CheckpointFiles::log_starts_and_recovery_points);
+  const CheckpointFiles files =
+      log->high_watermark() < high_watermark ? CheckpointFiles::all : CheckpointFiles::log_starts_and_recovery_points;
+  Result<void> written = with_room(open_files_, [&] { return checkpoints_.write(*directory, files); });
   // The directory stays online then, but this log must not grow again below its old recovery point.
   if (!written && is_out_of_descriptors(written.error())) log->close_abruptly();
   return written;

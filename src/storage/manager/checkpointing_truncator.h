@@ -9,14 +9,18 @@
 #include "storage/cleaner/log_cleaner.h"
 #include "storage/manager/checkpoint_writer.h"
 #include "storage/manager/log_registry.h"
+#include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
 
 class CheckpointingTruncator {
  public:
-  // The arguments must outlive the truncator.
+  // The arguments must outlive the truncator. It closes some of `open_files` if a follower runs out of descriptors.
   CheckpointingTruncator(const LogRegistry& registry, LogCleaner& cleaner, CheckpointWriter& checkpoints)
-      : registry_(registry), cleaner_(cleaner), checkpoints_(checkpoints) {}
+      : CheckpointingTruncator(registry, cleaner, checkpoints, nullptr) {}
+  CheckpointingTruncator(const LogRegistry& registry, LogCleaner& cleaner, CheckpointWriter& checkpoints,
+                         OpenFiles* open_files)
+      : registry_(registry), cleaner_(cleaner), checkpoints_(checkpoints), open_files_(open_files) {}
 
   // Both call the PartitionLog method with the same name, lower the cleaner's checkpoint and save the recovery point.
   // Errors: not_found if the partition has no open log; those of PartitionLog and of writing the checkpoints.
@@ -36,6 +40,7 @@ class CheckpointingTruncator {
   const LogRegistry& registry_;
   LogCleaner& cleaner_;
   CheckpointWriter& checkpoints_;
+  OpenFiles* open_files_;
 };
 
 }  // namespace cordwood::storage

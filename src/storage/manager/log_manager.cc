@@ -47,7 +47,7 @@ struct LogManager::Impl {
         provisioner(env, {*directories, registry, pending, checkpoints, cleaner, watcher, deleter}),
         held(env, {*directories, registry, pending, checkpoints, cleaner, watcher, deleter}, provisioner, producers),
         scrubber(env, options.scrub_bytes_per_second, *directories, registry, tasks),
-        truncator(registry, cleaner, checkpoints),
+        truncator(registry, cleaner, checkpoints, env.open_files.get()),
         loader(env, options.uses_threads ? std::optional(options.recovery_threads_per_dir) : std::nullopt,
                {*directories, registry, pending, checkpoints, producers, &held}, loader_hooks()) {
     directories->set_evictor([this](std::size_t directory) {
