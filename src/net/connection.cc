@@ -251,6 +251,12 @@ bool Connection::is_at_rest() const {
   return !has_input && !has_output && !is_restricted && !peer_shut_down_ && !reset_;
 }
 
+bool Connection::is_reclaimable(MonotonicNs now) const {
+  const DurationMs min_idle = sequence_ > 0 || has_moved_ ? kMinIdleTime : kMinSilentTime;
+  return now - last_activity_ >= to_ns(min_idle) && is_at_rest() && !transport_->has_buffered_input() &&
+         queued_bytes(*transport_, SIOCINQ) == 0 && queued_bytes(*transport_, SIOCOUTQ) == 0;
+}
+
 void Connection::drive_if_deferred() {
   if (is_drive_deferred_) drive();
 }
@@ -567,8 +573,8 @@ Connection::Step Connection::end_for_bad_size() {
   constexpr std::int32_t kTlsHelloPrefix = 0x1603;
   const std::int32_t size = reader_.announced_size();
   if (!login_ && size > 0 && size <= set_.settings().request_max_bytes.value) {
-    return end(fmt::format("the memory budget allows requests of {} bytes, but this one has {}; raise cordwood.max.memory.bytes",
-                           set_.largest_request(), size));
+    set_.warn_of_request_beyond_budget(*peer_, {size});
+    return end();
   }
   const bool is_tls_hello = sequence_ == 0 && !transport_->is_tls() && size >> 16 == kTlsHelloPrefix;
   return end(fmt::format("invalid request size of {} bytes ({} is {}){}", size,

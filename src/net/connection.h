@@ -122,10 +122,16 @@ class Connection final : public EventLoop::Handler {
   void cold_bytes_are_there(Result<ByteVector> bytes);
 
   MonotonicNs last_activity() const { return last_activity_; }
+  // Whether it may be closed for a client that waits for a slot: it is at rest, has no unread input, and has been idle for
+  // kMinIdleTime, or for kMinSilentTime if it has never sent a request.
+  bool is_reclaimable(MonotonicNs now) const;
+  static constexpr DurationMs kMinIdleTime{10'000};
+  static constexpr DurationMs kMinSilentTime{2000};
 
   const std::shared_ptr<const protocol::Peer>& peer() const { return peer_; }
 
   // For ConnectionSet::move_to_target(). After take_transport(), destroy the connection before the transport.
+  void note_move() { has_moved_ = true; }
   LoopAffinity& affinity() { return affinity_; }
   std::unique_ptr<Transport> take_transport() { return std::move(transport_); }
 
@@ -228,6 +234,7 @@ class Connection final : public EventLoop::Handler {
   bool driving_ = false;
   bool is_handing_over_ = false;  // the sink is handling request `sequence_`
   bool is_drive_deferred_ = false;
+  bool has_moved_ = false;  // so it has sent requests that sequence_ does not count
   bool over_ = false;
 };
 

@@ -23,11 +23,11 @@ bool ConnectionLimits::full() const {
 ConnectionLimits::Limit ConnectionLimits::reached(const std::string& listener) const {
   const MutexLock lock(mu_);
   if (listener != settings_.exempt_listener && count_ >= settings_.max_connections) return Limit::total;
-  if (listener != settings_.exempt_listener && count_ >= settings_.affordable) return Limit::memory;
   const auto limit = settings_.listeners.find(listener);
   const auto entry = by_listener_.find(listener);
   const std::int64_t open = entry == by_listener_.end() ? 0 : entry->second;
   if (limit != settings_.listeners.end() && open >= limit->second) return Limit::listener;
+  if (listener != settings_.exempt_listener && count_ >= settings_.affordable) return Limit::memory;
   // The exempt listener takes the descriptor of another listener's connection, which is closed a moment later.
   constexpr std::int64_t kMaxPendingCloses = 8;
   const std::int64_t closable = listener == settings_.exempt_listener ? std::min(count_ - open, kMaxPendingCloses) : 0;

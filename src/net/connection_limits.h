@@ -3,7 +3,8 @@
 //
 // As Kafka: at the total limit the listener stops accepting until a connection ends, so that clients wait in the
 // backlog; a connection beyond its address's limit is accepted and closed. A listener may have a limit of its own,
-// and the total limit does not stop the inter-broker listener (KIP-402). The descriptor budget acts like the total limit.
+// and the total limit does not stop the inter-broker listener (KIP-402). The descriptor and memory budgets act like the
+// total limit, except that idle connections are closed for new ones (net/admission/slot_reclaimer.h).
 // Safe for all threads.
 #pragma once
 

@@ -28,6 +28,7 @@ ConnectionSet::ConnectionSet(EventLoop& loop, RequestSink& sink, const Clock& cl
       budget_(std::move(budget)),
       limits_(limits),
       closings_(clock, logger),
+      budget_warnings_(clock, logger),
       read_buffer_(kScratch, budget_) {}
 
 ConnectionSet::~ConnectionSet() { close_all(); }
@@ -71,6 +72,19 @@ void ConnectionSet::close(std::uint64_t id, std::string_view why) {
   if (entry == connections_.end()) return;
   report(*entry->second->peer(), why);
   remove(id);
+}
+
+void ConnectionSet::list_reclaimable(std::vector<std::pair<MonotonicNs, std::uint64_t>>& activity) const {
+  const MonotonicNs now = clock_.monotonic();
+  for (const auto& [id, connection] : connections_) {
+    if (connection->is_reclaimable(now)) activity.emplace_back(connection->last_activity(), id);
+  }
+}
+
+void ConnectionSet::reclaim(std::uint64_t id) {
+  const auto entry = connections_.find(id);
+  if (entry == connections_.end() || !entry->second->is_reclaimable(clock_.monotonic())) return;
+  close(id, "it is idle, and another client waits for its slot");
 }
 
 void ConnectionSet::close_all() {
@@ -121,6 +135,7 @@ void ConnectionSet::move_to_target(Connection& connection) {
   target.loop_.post([&target, transport, peer, affinity] {
     Connection& moved = target.insert(std::move(*transport), peer);
     moved.affinity() = affinity;
+    moved.note_move();
     // epoll reports the current state of a new descriptor, so it misses nothing that has arrived meanwhile.
     if (!moved.open()) target.remove(peer->connection_id);
   });
@@ -227,6 +242,13 @@ void ConnectionSet::read_cold_range(std::uint64_t id, FileRange range) {
 void ConnectionSet::report(const protocol::Peer& peer, std::string_view why) {
   closings_.write(Severity::info, "closing the connection from {} on {}: {}",
                   to_text(peer.remote_host, peer.remote_port), peer.listener_name, why);
+}
+
+void ConnectionSet::warn_of_request_beyond_budget(const protocol::Peer& peer, ByteCount size) {
+  budget_warnings_.write(Severity::warn,
+                         "closing the connection from {} on {}: the memory budget allows requests of {} bytes, but this "
+                         "one has {}; raise cordwood.max.memory.bytes",
+                         to_text(peer.remote_host, peer.remote_port), peer.listener_name, largest_request(), size);
 }
 
 }  // namespace cordwood::net

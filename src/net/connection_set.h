@@ -64,6 +64,10 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   void list_activity(std::string_view exempt_listener, std::vector<std::pair<MonotonicNs, std::uint64_t>>& activity) const;
   // Does nothing if the connection is not here.
   void close(std::uint64_t id, std::string_view why);
+  // Like list_activity(), for the connections of all listeners that are Connection::is_reclaimable().
+  void list_reclaimable(std::vector<std::pair<MonotonicNs, std::uint64_t>>& activity) const;
+  // Closes the connection if it is here and still reclaimable.
+  void reclaim(std::uint64_t id);
   // From now on no request is handed over; answers still go out.
   void quiesce() { quiet_ = true; }
   // Closes every connection and tells the sink.
@@ -109,6 +113,7 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   void read_cold_range(std::uint64_t id, FileRange range);
   // Says why a connection is closed before its client wanted it.
   void report(const protocol::Peer& peer, std::string_view why);
+  void warn_of_request_beyond_budget(const protocol::Peer& peer, ByteCount size);
   // Destroys the connection.
   void remove(std::uint64_t id);
   // Destroys a connection that is at rest, and continues it on the loop that its affinity names. It stays if the sink
@@ -135,6 +140,7 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   ConnectionLimits& limits_;
   IoPool* disk_pool_ = nullptr;
   LogThrottle closings_;
+  LogThrottle budget_warnings_;
   ReadBuffer read_buffer_;
   SharedReads shared_reads_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;

@@ -4,11 +4,14 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
 #include "base/check.h"
+#include "net/admission/full_signal.h"
+#include "net/admission/slot_reclaimer.h"
 
 namespace cordwood::net {
 namespace {
@@ -23,8 +26,8 @@ constexpr DurationMs kMinLoginTime{2000};
 constexpr DurationMs kMinLoginTimeInFlood{100};
 constexpr std::uint32_t kFloodBacklog = 32;
 constexpr DurationMs kEvictionRetryInterval{20};
-// Idle segments give up their descriptors without any connection leaving.
-constexpr DurationMs kDescriptorRetryInterval{1000};
+// Connections become idle, and segments give up their descriptors, without any connection leaving.
+constexpr DurationMs kBudgetRetryInterval{250};
 
 std::uint32_t backlog_length(int listening_socket) {
   tcp_info info{};
@@ -59,6 +62,7 @@ struct Listener::Running {
   UniqueFd throttled;  // accepted, and waiting for `timer`
   SocketAddress throttled_from;
   std::size_t delayed_closes = 0;
+  std::unique_ptr<FullSignal> full_signal;  // null until the listener is full for the first time
 };
 
 Result<std::unique_ptr<Listener>> Listener::bind(const ListenerOptions& options) {
@@ -102,6 +106,7 @@ void Listener::stop() {
     running_->loop.unwatch(running_->watch);
     running_->loop.cancel(running_->timer);
     running_->throttled.reset();
+    running_->full_signal.reset();
     running_->listener = nullptr;
     running_ = nullptr;
   }
@@ -111,6 +116,7 @@ void Listener::stop() {
 void Listener::on_events(std::uint32_t) {
   for (int i = 0; i < kAcceptsPerTurn && running_ != nullptr; ++i) {
     if (!has_free_slot()) {
+      open_full_signal();
       // Only an event proves that a connection waits. If one does, the next event comes at once.
       if (i == 0) make_slot();
       return;
@@ -139,21 +145,33 @@ bool Listener::has_free_slot() const {
   return logins_ == nullptr || options_.security_protocol == protocol::SecurityProtocol::plaintext || !logins_->is_full();
 }
 
+void Listener::open_full_signal() {
+  if (running_->full_signal) return;
+  running_->full_signal = FullSignal::open(running_->loop, local_address(socket_.get()), [this] {
+    return running_->limits.reached(name()) != ConnectionLimits::Limit::none;
+  });
+}
+
 void Listener::make_slot() {
   const ConnectionLimits::Limit limit = running_->limits.reached(name());
   const bool is_own_limit = limit == ConnectionLimits::Limit::listener;
   const PendingLogins::Eviction eviction = evict({.listener = is_own_limit ? std::string_view(name()) : std::string_view()});
+  const bool is_budget = limit == ConnectionLimits::Limit::descriptors || limit == ConnectionLimits::Limit::memory;
+  if (is_budget && eviction != PendingLogins::Eviction::evicted && reclaimer_ != nullptr) {
+    reclaimer_->reclaim(std::max<std::size_t>(backlog_length(socket_.get()), 1));
+  }
   if (limit == ConnectionLimits::Limit::descriptors && eviction == PendingLogins::Eviction::no_match) {
     running_->warnings.write(Severity::warn,
                              "listener {} has stopped accepting connections: {} connections use all the file descriptors "
                              "that they may have. Raise ulimit -n",
                              name(), running_->limits.count());
-    pause_for(kDescriptorRetryInterval);
+    pause_for(kBudgetRetryInterval);
   } else if (limit == ConnectionLimits::Limit::memory && eviction == PendingLogins::Eviction::no_match) {
     running_->warnings.write(Severity::warn,
                              "listener {} has stopped accepting connections: the memory budget allows only {}. Raise "
                              "cordwood.max.memory.bytes",
                              name(), running_->limits.count());
+    pause_for(kBudgetRetryInterval);
   } else if (limit != ConnectionLimits::Limit::none && eviction == PendingLogins::Eviction::no_match) {
     running_->refusals.write(Severity::info, "listener {} has stopped accepting connections: max.connections is reached",
                              name());

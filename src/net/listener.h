@@ -23,6 +23,8 @@
 
 namespace cordwood::net {
 
+class SlotReclaimer;
+
 struct ListenerOptions {
   std::string name;         // "PLAINTEXT"
   std::string host;         // "" for every address
@@ -47,10 +49,12 @@ class Listener final : public EventLoop::Handler {
   std::uint16_t port() const { return port_; }               // the one that was bound
   const ListenerOptions& options() const { return options_; }
 
-  // Both are optional. Call them before start(), with objects that outlive stop().
+  // These three are optional. Call them before start(), with objects that outlive stop().
   void limit_rates(ConnectionRates& rates) { rates_ = &rates; }
   // Lets the listener evict connections that have not authenticated when it has no slot for a new one.
   void evict_from(PendingLogins& logins) { logins_ = &logins; }
+  // Lets it close idle connections when the descriptor or memory budget has no slot for a new one.
+  void reclaim_with(SlotReclaimer& reclaimer) { reclaimer_ = &reclaimer; }
 
   // Lets connections wait in the kernel's backlog until start(). Errors as for start().
   Result<void> listen();
@@ -66,6 +70,7 @@ class Listener final : public EventLoop::Handler {
   void on_events(std::uint32_t epoll_events) override;
   bool has_free_slot() const;
   void make_slot();
+  void open_full_signal();
   PendingLogins::Eviction evict(PendingLogins::Filter filter);
   // Returns false if the listener has paused.
   bool throttle_or_admit(UniqueFd socket, const SocketAddress& from);
@@ -82,6 +87,7 @@ class Listener final : public EventLoop::Handler {
   std::uint16_t port_;
   ConnectionRates* rates_ = nullptr;
   PendingLogins* logins_ = nullptr;
+  SlotReclaimer* reclaimer_ = nullptr;
   std::shared_ptr<Running> running_;  // shared with whoever may wake a paused listener
 };
 

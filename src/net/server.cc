@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/cpus.h"
 #include "net/address.h"
+#include "net/admission/slot_reclaimer.h"
 #include "net/memory/loop_memory.h"
 
 namespace cordwood::net {
@@ -22,15 +23,8 @@ namespace {
 constexpr std::int32_t kMaxHandshakeThreads = 4;
 constexpr std::size_t kMaxColdReadThreads = 4;
 
-// Each loop keeps buffers and spare objects, so a small budget gets fewer loops than a large machine has cores.
 ServerOptions with_loop_count(ServerOptions options) {
-  constexpr std::int64_t kBudgetPerLoop = 64 * MiB;
-  if (options.loops > 0) return options;
-  options.loops = available_cpus();
-  if (options.memory) {
-    const std::int64_t affordable = std::max<std::int64_t>(1, options.memory->total().value / kBudgetPerLoop);
-    options.loops = static_cast<std::int32_t>(std::min<std::int64_t>(options.loops, affordable));
-  }
+  options.loops = loop_count(options.loops, options.memory.get());
   return options;
 }
 
@@ -40,6 +34,14 @@ MemoryLimits memory_limits_of(const ServerOptions& options) {
 }
 
 }  // namespace
+
+// Each loop keeps buffers and spare objects, so a small budget gets fewer loops than a large machine has cores.
+std::int32_t loop_count(std::int32_t configured, const MemoryBudget* memory) {
+  constexpr std::int64_t kBudgetPerLoop = 64 * MiB;
+  if (configured > 0) return configured;
+  if (memory == nullptr) return available_cpus();
+  return static_cast<std::int32_t>(std::clamp<std::int64_t>(memory->total().value / kBudgetPerLoop, 1, available_cpus()));
+}
 
 struct Server::ExcessConnections {
   std::string exempt_listener;
@@ -101,8 +103,12 @@ Result<void> Server::start_loops_and_listeners() {
   if (!secured_listeners().empty()) open_login_gates();
   disk_pool_ = std::make_unique<IoPool>(*loops_.front()->events, kMaxColdReadThreads);
   for (auto& loop : loops_) loop->connections->set_disk_pool(*disk_pool_);
+  std::vector<ConnectionSet*> sets;
+  for (auto& loop : loops_) sets.push_back(loop->connections.get());
+  reclaimer_ = std::make_unique<SlotReclaimer>(std::move(sets));
   for (auto& listener : listeners_) {
     listener->limit_rates(rates_);
+    listener->reclaim_with(*reclaimer_);
     if (pending_logins_) listener->evict_from(*pending_logins_);
     TRY(listener->start(*loops_.front()->events, limits_, clock_, logger_,
                         [this](const Listener& from, UniqueFd socket, const SocketAddress& peer) {

@@ -43,6 +43,9 @@ struct ServerOptions {
   std::shared_ptr<const MemoryBudget> memory = nullptr;
 };
 
+// The number of event loops for these values of ServerOptions::loops and ServerOptions::memory.
+std::int32_t loop_count(std::int32_t configured, const MemoryBudget* memory);
+
 // One thread makes, starts and stops it. Must outlive every request that it handed to the sink: their answers and the
 // executor of their peer lead back into it.
 class Server {
@@ -127,6 +130,7 @@ class Server {
   LoginMetrics login_metrics_;
   std::shared_ptr<ByteBudget> login_budget_;  // this and the next are null if all listeners are plaintext
   std::unique_ptr<PendingLogins> pending_logins_;
+  std::unique_ptr<SlotReclaimer> reclaimer_;
   std::vector<std::unique_ptr<Listener>> listeners_;
   std::vector<Bound> bound_;
   std::vector<std::unique_ptr<Loop>> loops_;

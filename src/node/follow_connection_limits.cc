@@ -54,7 +54,8 @@ class ConnectionLimitFollower {
 
   // `before` is null for the first image.
   void apply(const Image* before, const Image& image) {
-    const bool has_new_settings = before == nullptr || have_settings_changed(*before, image);
+    const bool has_new_settings =
+        before == nullptr || before->brokers.size() != image.brokers.size() || have_settings_changed(*before, image);
     if (has_new_settings) apply_settings(image);
     const std::optional<broker::IpConnectionRates> by_ip = ip_rates_.update(image);
     if (by_ip) {
@@ -104,7 +105,8 @@ class ConnectionLimitFollower {
     rates_.window_count = std::max<std::int64_t>(limit("quota.window.num").value_or(rates_.window_count), 1);
     if (const auto seconds = limit("quota.window.size.seconds"); seconds > 0)
       rates_.window = DurationMs{*seconds * 1000};
-    server_.set_connection_limits(within_descriptor_budget(std::move(limits), broker_));
+    const std::int64_t peers = std::max<std::int64_t>(static_cast<std::int64_t>(image.brokers.size()) - 1, 0);
+    server_.set_connection_limits(within_descriptor_budget(std::move(limits), broker_, peers));
   }
 
   // The broker has validated these settings.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <cerrno>
 #include <filesystem>
 #include <system_error>
 
@@ -10,6 +11,7 @@
 #include "client/cluster.h"
 #include "client/connection.h"
 #include "command/help.h"
+#include "net/admission/full_signal.h"
 #include "protocol/messages/metadata.h"
 #include "security/client_security.h"
 #include "server/running_brokers.h"
@@ -130,7 +132,15 @@ Result<int> check_health(const cli::Options& options, cli::Session& session) {
   const CheckedListener listener = TRY(listener_to_check(options, session));
   const client::HostPort& address = listener.address;
   const auto credentials = TRY(health_credentials(options, session));
+  const auto is_full = [&] { return net::is_listener_full(address.host, address.port, timeout); };
+  const auto report_full = [&] {
+    session.out.print("The broker at {} is ready, but all of its connection slots are in use.\n", address.to_string());
+    return 0;
+  };
+  // Credentials can only be checked over a connection, so they wait for a slot first.
+  if (!credentials && is_full()) return report_full();
   if (const Result<void> probed = probe_broker(listener, credentials.get(), timeout, session); !probed) {
+    if (probed.error().sys_errno == ETIMEDOUT && is_full()) return report_full();
     return Error{probed.error().code,
                  fmt::format("the broker at {} is not ready ({}); check that it is running and read its log",
                              address.to_string(), probed.error().message())};

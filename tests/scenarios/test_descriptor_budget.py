@@ -3,7 +3,9 @@
 import contextlib
 import os
 import random
+import re
 import socket
+import subprocess
 import urllib.request
 from pathlib import Path
 
@@ -126,13 +128,25 @@ def test_a_stalled_reader_never_gets_the_records_of_a_later_topic(start_limited,
     stop_without_complaints(broker)
 
 
+class BusyConnection(wire.Connection):
+    """Has always sent the first byte of its next request, so it is never idle enough to lose its slot."""
+
+    def __init__(self, port):
+        super().__init__(port)
+        self.socket.sendall(b"\0")
+
+    def send_raw(self, data):
+        assert data[0] == 0
+        self.socket.sendall(data[1:] + b"\0")
+
+
 def test_clients_beyond_the_budget_wait_while_the_broker_works(start_limited, wait_until):
     broker = start_limited()
     with contextlib.ExitStack() as stack:
-        connection = stack.enter_context(wire.Connection(broker.port))
+        connection = stack.enter_context(BusyConnection(broker.port))
         with contextlib.ExitStack() as crowd:
             for _ in range(LIMIT):
-                crowd.enter_context(socket.create_connection(("127.0.0.1", broker.port), 120))
+                crowd.enter_context(BusyConnection(broker.port))
                 browser = crowd.enter_context(socket.create_connection(("127.0.0.1", broker.inspector_port()), 120))
                 browser.sendall(b"GET / HT")
             wait_until(lambda: "Raise ulimit -n" in broker.output(), "the warning")
@@ -146,3 +160,23 @@ def test_clients_beyond_the_budget_wait_while_the_broker_works(start_limited, wa
         assert late.receive()["error_code"] == 0
     wait_until(lambda: sum("socket" in target for target in open_files(broker)) < 8, "the sockets to be closed")
     stop_without_complaints(broker)
+
+
+@pytest.mark.long
+def test_silent_clients_give_their_slots_to_new_ones(start_limited):
+    broker = start_limited()
+    with contextlib.ExitStack() as stack:
+        for _ in range(LIMIT):
+            stack.enter_context(socket.create_connection(("127.0.0.1", broker.port), 120))
+        assert stack.enter_context(wire.Connection(broker.port)).call("ApiVersions", 0)["api_keys"]
+    assert "another client waits for its slot" in broker.output()
+    stop_without_complaints(broker)
+
+
+def test_a_cluster_that_cannot_fit_names_the_limit_that_it_needs():
+    command = ["prlimit", f"--nofile={LIMIT}", harness.binary(), "--ephemeral", "--brokers", "16"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
+    assert done.returncode == 1
+    assert re.search(
+        r"16 brokers cannot run with a limit of 256 open files; raise it with ulimit -n \d{4}", done.stderr
+    )

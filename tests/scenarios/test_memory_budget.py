@@ -141,7 +141,7 @@ def test_a_small_budget_lowers_the_request_limits_and_says_so(start_broker):
         assert error_codes(connection.call("Fetch", 7, wide_fetch("t", 15_625))) == {INVALID_REQUEST}
         assert re.search("more than 15625 entries.*raise the broker's cordwood.max.memory.bytes", broker.output())
         assert connection.is_closed(after=(50 * MIB).to_bytes(4, "big"))
-    assert "the memory budget allows requests of 34603008 bytes" in broker.output()
+    assert re.search("WARN .*the memory budget allows requests of 34603008 bytes", broker.output())
 
 
 def test_a_budget_in_the_wrong_unit_stops_the_start(start_broker):
@@ -149,16 +149,19 @@ def test_a_budget_in_the_wrong_unit_stops_the_start(start_broker):
         start_broker(settings={BUDGET: 256})
 
 
-def test_connections_beyond_the_budget_wait_for_a_slot(start_broker):
+def test_connections_beyond_the_budget_wait_for_a_slot(start_broker, cordwood):
     broker = start_broker(settings={BUDGET: 32 * MIB})
     assert "which allows 256 connections" in broker.output()
-    connections = [wire.Connection(broker.port) for _ in range(257)]
-    for connection in connections:
-        connection.send("ApiVersions", 0, {})
-    for connection in connections[:256]:
-        connection.receive()
+    connections = []
+    for _ in range(256):
+        connections.append(wire.Connection(broker.port))
+        # With an unfinished request, a connection is never idle enough to lose its slot.
+        connections[-1].socket.sendall(b"\0")
+    connections.append(wire.Connection(broker.port))
+    connections[256].send("ApiVersions", 0, {})
     harness.wait_until(lambda: "the memory budget allows only 256" in broker.output(), "the message", watch=[broker])
     assert not connections[256].has_response()
+    assert "slots are in use" in cordwood("health", "--port", broker.port, "--timeout-ms", 60_000).stdout
     connections[0].close()
     assert connections[256].receive()["api_keys"]
     for connection in connections:

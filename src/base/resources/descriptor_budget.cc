@@ -22,6 +22,12 @@ DescriptorBudget DescriptorBudget::for_process(int brokers) {
   return DescriptorBudget(limits, brokers);
 }
 
+DescriptorBudget DescriptorBudget::with_cluster_needs(ClusterNeeds needs) const {
+  DescriptorBudget budget = *this;
+  budget.needs_ = needs;
+  return budget;
+}
+
 // A file that OpenFiles has given up stays open until its thread has finished reading or syncing it.
 std::int64_t DescriptorBudget::files_in_use() const {
   return std::min(limits_.descriptors / 16, 64 * brokers_);
@@ -30,7 +36,7 @@ std::int64_t DescriptorBudget::files_in_use() const {
 std::size_t DescriptorBudget::segment_files() const {
   constexpr std::int64_t kMappingsPerSegment = 2;
   const std::int64_t by_mappings = limits_.mappings / 4 * 3 / kMappingsPerSegment;
-  const std::int64_t by_descriptors = limits_.descriptors / 2 - files_in_use();
+  const std::int64_t by_descriptors = (limits_.descriptors - needs_.descriptors) / 2 - files_in_use();
   return static_cast<std::size_t>(std::max(std::min(by_mappings, by_descriptors), 4 * brokers_));
 }
 
@@ -47,15 +53,28 @@ std::size_t DescriptorBudget::http_probes() const {
   return static_cast<std::size_t>(std::clamp<std::int64_t>(limits_.descriptors / 64 / http_ports(), 4, 32));
 }
 
-std::int64_t DescriptorBudget::connections(std::int64_t fixed) const {
-  constexpr std::int64_t kMinConnections = 8;
+std::int64_t DescriptorBudget::connection_share() const {
   const std::int64_t segments = static_cast<std::int64_t>(segment_files()) + files_in_use();
   const std::int64_t http = static_cast<std::int64_t>(http_connections() + http_probes()) * http_ports();
-  const std::int64_t reserve = std::clamp<std::int64_t>(limits_.descriptors / 8, 24, 4096);
-  // A broker of a cluster connects to the other brokers and to the controller, whose ends are in this process too.
-  const std::int64_t to_other_nodes = brokers_ == 1 ? 0 : 2 * brokers_ + 6;
-  const std::int64_t each = (limits_.descriptors - segments - http - reserve) / brokers_;
-  return std::max(each - fixed - to_other_nodes, kMinConnections);
+  // The needs of a cluster include most of what the reserve is otherwise for.
+  const std::int64_t reserve = std::clamp<std::int64_t>(limits_.descriptors / (has_cluster_needs() ? 16 : 8), 24, 4096);
+  return (limits_.descriptors - needs_.descriptors - segments - http - reserve) / brokers_;
+}
+
+std::int64_t DescriptorBudget::min_connections() const {
+  constexpr std::int64_t kMinClients = 8;
+  return kMinClients + needs_.peer_connections;
+}
+
+std::int64_t DescriptorBudget::connections(std::int64_t fixed) const {
+  return std::max(connection_share() - fixed, min_connections());
+}
+
+std::int64_t DescriptorBudget::limit_for_connections(std::int64_t connections) const {
+  DescriptorBudget trial = *this;
+  trial.limits_.descriptors = 64;
+  while (trial.connection_share() < connections) trial.limits_.descriptors *= 2;
+  return trial.limit();
 }
 
 std::size_t DescriptorBudget::delayed_closes() const {

@@ -21,6 +21,22 @@ TEST(DescriptorBudget, TheSharesLeaveAReserveWithinTheLimit) {
   }
 }
 
+TEST(DescriptorBudget, AClusterTakesItsNeedsFirstAndNamesASufficientLimit) {
+  constexpr int kBrokers = 7;
+  constexpr DescriptorBudget::ClusterNeeds kNeeds{.descriptors = 430, .peer_connections = 24};
+  const auto budget_with = [&](std::int64_t limit) {
+    return DescriptorBudget({.descriptors = limit}, kBrokers).with_cluster_needs(kNeeds);
+  };
+  EXPECT_FALSE(budget_with(256).is_sufficient());
+  EXPECT_GT(budget_with(256).connections(0), kNeeds.peer_connections);
+  const DescriptorBudget budget = budget_with(budget_with(256).sufficient_limit());
+  EXPECT_TRUE(budget.is_sufficient());
+  EXPECT_FALSE(budget_with(budget.limit() / 2).is_sufficient());
+  const auto http = static_cast<std::int64_t>(budget.http_connections() + budget.http_probes());
+  const auto segments = static_cast<std::int64_t>(budget.segment_files());
+  EXPECT_LE(kNeeds.descriptors + segments + (http + budget.connections(0)) * kBrokers, budget.limit() - 64);
+}
+
 TEST(DescriptorBudget, HasTheSharesOfTheManual) {
   const DescriptorBudget budget({.descriptors = 1024});
   EXPECT_EQ(budget.segment_files(), 448U);

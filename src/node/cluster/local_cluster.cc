@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <future>
 #include <optional>
 #include <utility>
@@ -10,6 +11,7 @@
 #include "base/resources/descriptor_budget.h"
 #include "broker/lifecycle/memory_settings.h"
 #include "node/cluster/cluster_layout.h"
+#include "node/descriptors/descriptor_needs.h"
 
 namespace cordwood::node {
 namespace {
@@ -41,10 +43,12 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
                                                          broker::Config base, Options options) {
   storage::LogEnvironment environment = given_environment;
   if (!environment.memory) environment.memory = TRY(broker::memory_budget_for(base, options.brokers));
-  if (!environment.descriptors) {
-    environment.descriptors = std::make_shared<DescriptorBudget>(DescriptorBudget::for_process(options.brokers));
-  }
   TRY(check_cluster_layout(*environment.fs, base, options.brokers));
+  const bool has_http = options.inspector_url && base.inspector_listener != "";
+  const DescriptorBudget descriptors = TRY(budget_for_local_cluster(
+      environment.descriptors ? *environment.descriptors : DescriptorBudget::for_process(options.brokers), base,
+      environment.memory.get(), has_http ? HttpPorts::one_per_broker : HttpPorts::none, *environment.logger));
+  environment.descriptors = std::make_shared<DescriptorBudget>(descriptors);
   base = with_cluster_defaults(std::move(base), options.brokers);
   const std::optional<InternalLogin> login =
       is_security_configured(base) ? std::optional(InternalLogin::generate()) : std::nullopt;
@@ -65,7 +69,9 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
   controller_environment.logger = &cluster->controller_logger_;
   cluster->controller_ = TRY(
       ControllerServer::start(controller_environment, controller_config(base), broker::BrokerLocation::same_process));
-  if (auto& limit = options.start.max_open_segments) *limit /= static_cast<std::size_t>(options.brokers);
+  if (auto& limit = options.start.max_open_segments) {
+    *limit = std::min(*limit, descriptors.segment_files()) / static_cast<std::size_t>(options.brokers);
+  }
   options.hooks.before_start = [outer = std::move(options.hooks.before_start)](Node& node) {
     node.set_controller_location(ControllerLocation::same_process);
     if (outer) outer(node);
