@@ -11,7 +11,7 @@
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/group_configs.h"
-#include "broker/configs/roll_limits.h"
+#include "broker/configs/log/roll_limits.h"
 #include "broker/configs/security/dynamic_placeholders.h"
 #include "broker/configs/topic_config_keys.h"
 #include "broker/configs/topic_configs.h"

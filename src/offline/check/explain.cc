@@ -328,6 +328,7 @@ Result<void> explain_unserved(const Explaining& e, std::string_view what, const 
   storage::OpenOptions options;
   options.config = broker::configs::make_log_config(e.data.config, {}, on_disk.partition.topic);
   const auto log = TRY(storage::PartitionLog::open(environment, on_disk.directory, on_disk.partition, options));
+  for (const std::string& line : warnings_in(quiet)) e.session.err.print("cordwood explain: {}\n", line);
   log->set_high_watermark(log->log_end_offset());
   Result<void> explained = explain_log(e, what, *log, on_disk, target);
   log->close_abruptly();
