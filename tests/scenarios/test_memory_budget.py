@@ -138,8 +138,8 @@ def test_fetch_sessions_get_only_their_share(start_broker):
 def test_a_small_budget_lowers_the_request_limits_and_says_so(start_broker):
     broker = start_broker(settings={BUDGET: 128 * MIB})
     with wire.Connection(broker.port) as connection:
-        assert error_codes(connection.call("Fetch", 7, wide_fetch("t", 15_625))) == {INVALID_REQUEST}
-        assert re.search("more than 15625 entries.*raise the broker's cordwood.max.memory.bytes", broker.output())
+        assert error_codes(connection.call("Fetch", 7, wide_fetch("t", 7812))) == {INVALID_REQUEST}
+        assert re.search("more than 7812 entries.*raise the broker's cordwood.max.memory.bytes", broker.output())
         assert connection.is_closed(after=(50 * MIB).to_bytes(4, "big"))
     assert re.search("WARN .*the memory budget allows requests of 34603008 bytes", broker.output())
 

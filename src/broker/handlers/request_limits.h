@@ -22,7 +22,7 @@ inline constexpr std::int64_t kMaxResponseBytes = 100 * MiB;
 // The memory that a request needs while it is handled is a multiple of its size. With a small memory budget, the limits
 // on its text, its response and its entries (from kMinDividedEntries) are therefore divided by this.
 constexpr std::int64_t limit_divisor_for(ByteCount budget) {
-  return budget.value >= 512 * MiB ? 1 : budget.value >= 256 * MiB ? 4 : 16;
+  return budget.value >= 512 * MiB ? 1 : budget.value >= 256 * MiB ? 8 : 32;
 }
 inline constexpr std::int64_t kMinDividedEntries = 100'000;
 
