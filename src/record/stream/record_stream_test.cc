@@ -128,7 +128,7 @@ std::string verdict(ByteVector batch, const ValidationRules& rules) {
                      validated.decompressed_bytes, validated.rebuilt.empty(), walked(validated.batch, {}));
 }
 
-void expect_agreement(const ByteVector& batch, ValidationRules rules) {
+void expect_agreement(const ByteVector& batch, const ValidationRules& rules) {
   ValidationRules whole = rules;
   whole.limits.max_whole_batch = kNeverStream;
   EXPECT_TRUE(walked(batch, rules.limits) == walked(batch, whole.limits));
