@@ -32,13 +32,14 @@ Result<void> CheckpointingTruncator::truncate_as_follower(const TopicPartition& 
 
 Result<void> CheckpointingTruncator::restart_as_follower(const TopicPartition& partition, Offset offset) {
   Result<void> flushed;
-  TRY(run_as_follower(partition, [&](PartitionLog& log) -> Result<void> {
+  const auto restart = [&](PartitionLog& log) -> Result<void> {
     TRY(log.truncate_fully_and_start_at(offset));
     // This raises the recovery point. Otherwise a recovery would take the offsets before the start for a lost segment.
     flushed = with_room(open_files_, [&] { return log.flush(); });
     // The log stays open then, so the cleaner and the checkpoints must still learn of the truncation.
     return !flushed && is_out_of_descriptors(flushed.error()) ? Result<void>() : flushed;
-  }));
+  };
+  TRY(run_as_follower(partition, restart));
   return flushed;
 }
 
