@@ -165,6 +165,16 @@ class Process:
     def pause(self):
         self.send_signal(signal.SIGSTOP)
         self.is_paused = True
+        # The other threads keep running until the one that got the signal is scheduled.
+        wait_until(self._has_stopped_all_threads, f"the pause of {self}", interval=0.001)
+
+    def _has_stopped_all_threads(self):
+        try:
+            threads = Path(f"/proc/{self.pid}/task").glob("*/stat")
+            states = [thread.read_text().rpartition(")")[2].split()[0] for thread in threads]
+        except (FileNotFoundError, ProcessLookupError):  # A thread has ended.
+            return False
+        return all(state in "TtZX" for state in states)
 
     def resume(self):
         self.send_signal(signal.SIGCONT)
