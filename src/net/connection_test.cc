@@ -623,6 +623,7 @@ TEST(Connection, ARequestWaitsOnlyBrieflyAfterItsClientHasShutDown) {
     s.clock.advance({1});
     s.run();
     EXPECT_EQ(s.limits.count(), 0) << idle;
+    held.take().responder.send(payload_of("to nobody"));
   }
 }
 
@@ -637,7 +638,8 @@ TEST(Connection, RequestsAfterOneThatWaitsSurviveTheShutdownOfTheirClient) {
   s.run();
   held.take().responder.send_nothing();
   s.run();
-  EXPECT_EQ(held.count(), 1U);
+  ASSERT_EQ(held.count(), 1U);
+  EXPECT_EQ(as_text(held.take().frame->bytes()), "acks=0");
 }
 
 TEST(Connection, AHalfSentFrameIsIdle) {
