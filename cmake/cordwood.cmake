@@ -62,10 +62,11 @@ endfunction()
 
 # cordwood_library(<folder> DEPS <targets...>): library cordwood_<folder> from every .cc under the current folder, and
 # test program <folder>_test from every x_test.cc beside them. Sources are found by globbing, so that a new file needs
-# no edit here; helpers for tests alone are named *_testing.{h,cc} and go into the test program.
+# no edit here; helpers for tests alone are named *_testing.{h,cc} and go into the test program. The files of
+# src/compat/<folder> count as files of the folder.
 function(cordwood_library folder)
   cmake_parse_arguments(ARG "" "" "DEPS;TEST_DEPS" ${ARGN})
-  file(GLOB_RECURSE all CONFIGURE_DEPENDS *.cc)
+  file(GLOB_RECURSE all CONFIGURE_DEPENDS *.cc ${PROJECT_SOURCE_DIR}/src/compat/${folder}/*.cc)
   set(tests ${all})
   list(FILTER tests INCLUDE REGEX "_(test|testing)\\.cc$")
   list(FILTER tests EXCLUDE REGEX "/source_path_testing\\.cc$")  # a library of its own, which every test links

@@ -48,6 +48,10 @@ def is_test(path: str) -> bool:
     return Path(path).stem.endswith(("_test", "_testing"))
 
 
+def is_product(path: str) -> bool:
+    return not is_test(path) and not path.startswith("compat/")
+
+
 def crowded_folders(sources: dict[str, str]) -> list[str]:
     counts = Counter(str(Path(path).parent) for path in sources)
     return [
@@ -60,7 +64,7 @@ def crowded_folders(sources: dict[str, str]) -> list[str]:
 def scattered_classes(sources: dict[str, str]) -> list[str]:
     files = defaultdict(set)
     for path, text in sources.items():
-        if path.endswith(".cc") and not is_test(path) and (namespace := NAMESPACE.search(text)):
+        if path.endswith(".cc") and is_product(path) and (namespace := NAMESPACE.search(text)):
             for name in METHOD.findall(text):
                 files[f"{namespace[1]}::{name}"].add(path)
     return [

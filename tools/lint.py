@@ -103,22 +103,26 @@ def check_layers(path, text):
     parts = path.split("/")
     if parts[0] != "src":
         return found
-    folder = parts[1]
+    is_adapter = parts[1] == "compat"
+    folder = parts[2] if is_adapter else parts[1]
     if folder not in LAYERS:
         return [f"{path}: folder '{folder}' is not in the layer table"]
     allowed = LAYERS[folder]
     for number, line in enumerate(text.splitlines(), 1):
         match = re.match(r'\s*#\s*include\s*"([^"]+)"', line)
+        if match and match.group(1).startswith("compat/") and not is_adapter:
+            found.append(f"{path}:{number}: the product does not use the adapters for released programs")
+            continue
         if not match or allowed is None:
             continue
-        target = match.group(1)
+        target = match.group(1).removeprefix("compat/")
         other = target.split("/")[0]
         if "/" not in target:
             found.append(f"{path}:{number}: include \"{target}\" must name its folder")
         elif other != folder and other not in allowed and (folder, target) not in EXTRA:
             found.append(f"{path}:{number}: {folder} may not include {other} (\"{target}\")")
         elif not re.search(r"_(test|testing)\.(cc|h)$", path):
-            short = path.removeprefix("src/")
+            short = path.removeprefix("src/").removeprefix("compat/")
             found += [f"{path}:{number}: may not include \"{target}\": {remedy}"
                       for files, headers, exempt, remedy in RESTRICTED
                       if short.startswith(files) and target.startswith(headers) and not short.startswith(exempt)]
@@ -229,6 +233,9 @@ def self_test():
         (check_layers, "src/inspector/x.cc", '#include "node/metrics.h"\n', False),
         (check_layers, "src/broker/handlers/x.cc", '#include "broker/pipeline/request_metrics.h"\n', True),
         (check_layers, "src/node/x.cc", '#include "broker/handlers/dispatch.h"\n', True),
+        (check_layers, "src/net/x.cc", '#include "compat/net/x.h"\n', True),
+        (check_layers, "src/compat/net/x.cc", '#include "compat/net/x.h"\n', False),
+        (check_layers, "src/compat/net/x.cc", '#include "broker/broker.h"\n', True),
         (check_banned, "src/io/x.cc", "std::this_thread::sleep_for(1s);\n", True),
         (check_banned, "src/io/x.cc", "// std::this_thread::sleep_for(1s);\n", False),
         (check_banned, "src/io/x.cc", "auto t = time(nullptr);\n", True),
