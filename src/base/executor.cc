@@ -8,7 +8,6 @@
 #include <deque>
 #include <thread>
 
-#include "base/threads/wakeups.h"
 
 namespace cordwood {
 
@@ -90,7 +89,6 @@ struct ThreadExecutor::State {
 ThreadExecutor::ThreadExecutor(const Clock& clock, const char* thread_name, ThreadPriority priority)
     : state_(std::make_unique<State>(clock)) {
   state_->thread = std::thread([state = state_.get(), priority] {
-    set_wakeups(Wakeups::preempt);
     // Nice values are of threads on Linux. Where it is refused the thread is one like the others.
     if (priority == ThreadPriority::low) ::setpriority(PRIO_PROCESS, static_cast<id_t>(::gettid()), 10);
     state->run();

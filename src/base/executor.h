@@ -26,8 +26,7 @@ class Executor {
   // A function that already runs is not stopped; an unknown or expired id is ignored.
   virtual void cancel(TimerId id) = 0;
 
-  // The same as post() and schedule(). An event loop runs these without allocating, and may run the function of
-  // post_bound() on a thread that stands in for its own (net::EventLoop::join_group).
+  // The same as post() and schedule(). An event loop runs these without allocating.
   virtual void post_bound(BoundFunction function) { post(std::move(function).to_function()); }
   virtual TimerId schedule_bound(MonotonicNs deadline, BoundFunction function) {
     return schedule(deadline, std::move(function).to_function());

@@ -10,7 +10,6 @@
 
 #include "base/check.h"
 #include "base/mutex.h"
-#include "base/threads/wakeups.h"
 
 namespace cordwood {
 
@@ -29,10 +28,7 @@ class IoPool::Queue {
     ready_.push_back(lane);
     // Every lane needs a thread of its own, because any of the others may be stalled.
     if (lanes_.size() > threads_.size() && threads_.size() < max_threads_) {
-      threads_.emplace_back([this] {
-        set_wakeups(Wakeups::preempt);
-        work();
-      });
+      threads_.emplace_back([this] { work(); });
       ::pthread_setname_np(threads_.back().native_handle(), "io-pool");
     }
     has_work_.notify_one();

@@ -48,6 +48,11 @@ Connection& ConnectionSet::insert(std::unique_ptr<Transport> transport, std::sha
   return *entry->second;
 }
 
+Connection* ConnectionSet::find(std::uint64_t id) const {
+  const auto entry = connections_.find(id);
+  return entry != connections_.end() ? entry->second.get() : nullptr;
+}
+
 bool ConnectionSet::close_least_recently_used(std::string_view exempt_listener) {
   const Connection* oldest = nullptr;
   for (const auto& [id, connection] : connections_) {
@@ -68,9 +73,9 @@ void ConnectionSet::list_activity(std::string_view exempt_listener,
 }
 
 void ConnectionSet::close(std::uint64_t id, std::string_view why) {
-  const auto entry = connections_.find(id);
-  if (entry == connections_.end()) return;
-  report(*entry->second->peer(), why);
+  const Connection* const connection = find(id);
+  if (connection == nullptr) return;
+  report(*connection->peer(), why);
   remove(id);
 }
 
@@ -82,8 +87,8 @@ void ConnectionSet::list_reclaimable(std::vector<std::pair<MonotonicNs, std::uin
 }
 
 void ConnectionSet::reclaim(std::uint64_t id) {
-  const auto entry = connections_.find(id);
-  if (entry == connections_.end() || !entry->second->is_reclaimable(clock_.monotonic())) return;
+  const Connection* const connection = find(id);
+  if (connection == nullptr || !connection->is_reclaimable(clock_.monotonic())) return;
   close(id, "it is idle, and another client waits for its slot");
 }
 
@@ -135,35 +140,42 @@ void ConnectionSet::move_to_target(Connection& connection) {
   target.loop_.post([&target, transport, peer, affinity] {
     Connection& moved = target.insert(std::move(*transport), peer);
     moved.affinity() = affinity;
-    moved.note_move();
     // epoll reports the current state of a new descriptor, so it misses nothing that has arrived meanwhile.
     if (!moved.open()) target.remove(peer->connection_id);
   });
 }
 
-bool ConnectionSet::begin_driving() {
-  if (driving_) return false;
-  driving_ = true;
-  return true;
-}
-
-void ConnectionSet::end_driving() {
-  read_buffer_.release();
-  driving_ = false;
+void ConnectionSet::drive_deferred(std::uint64_t id) {
+  deferred_.push_back(id);
+  defer_end_of_iteration();
 }
 
 void ConnectionSet::drive_later(std::uint64_t id) {
-  loop_.post([this, id] {
-    auto entry = connections_.find(id);
-    if (entry != connections_.end()) entry->second->drive();
-  });
+  backlog_.push_back(id);
+  defer_end_of_iteration();
 }
 
-void ConnectionSet::drive_deferred(std::uint64_t id) {
-  loop_.defer([this, id] {
-    const auto entry = connections_.find(id);
-    if (entry != connections_.end()) entry->second->drive_if_deferred();
-  });
+void ConnectionSet::defer_end_of_iteration() {
+  if (!std::exchange(is_end_deferred_, true)) loop_.defer([this] { end_iteration(); });
+}
+
+void ConnectionSet::end_iteration() {
+  // These turns may defer further ones, which wait for the next iteration.
+  const std::size_t count = deferred_.size();
+  for (std::size_t i = 0; i < count; ++i) {
+    if (Connection* connection = find(deferred_[i])) connection->drive_if_deferred();
+  }
+  deferred_.erase(deferred_.begin(), deferred_.begin() + static_cast<std::ptrdiff_t>(count));
+
+  for (auto turns = std::max<std::int64_t>(1, backlog_share_.value / kBytesPerTurn); turns > 0 && !backlog_.empty(); --turns) {
+    Connection* const connection = find(backlog_.front());
+    backlog_.erase(backlog_.begin());
+    if (connection != nullptr) connection->drive_from_backlog();
+  }
+  backlog_share_ = {0};
+
+  is_end_deferred_ = false;
+  if (!deferred_.empty() || !backlog_.empty()) defer_end_of_iteration();
 }
 
 ByteCount ConnectionSet::largest_request() const {
@@ -173,8 +185,7 @@ ByteCount ConnectionSet::largest_request() const {
 std::function<void()> ConnectionSet::memory_waker(std::uint64_t id) {
   return [this, loop = &loop_, id] {
     loop->post([this, id] {
-      auto entry = connections_.find(id);
-      if (entry != connections_.end()) return entry->second->memory_is_there();
+      if (Connection* connection = find(id)) return connection->memory_is_there();
       // The budget has counted on this connection to take the memory, and has left others waiting.
       budget_->give_back({0});
     });
@@ -224,7 +235,7 @@ void ConnectionSet::wake_for_response_memory() {
   if (waiting_for_responses_.empty() || memory_->are_responses_full()) return;
   loop_.post([this, ids = std::exchange(waiting_for_responses_, {})] {
     for (const std::uint64_t id : ids) {
-      if (const auto entry = connections_.find(id); entry != connections_.end()) entry->second->response_memory_is_there();
+      if (Connection* connection = find(id)) connection->response_memory_is_there();
     }
   });
 }
@@ -233,8 +244,7 @@ void ConnectionSet::read_cold_range(std::uint64_t id, FileRange range) {
   const IoPool::Lane lane = range.source.get();
   disk_pool_->post(lane, [this, id, range = std::move(range)] {
     loop_.post([this, id, bytes = PayloadWriter::read_cold_range(range)]() mutable {
-      const auto entry = connections_.find(id);
-      if (entry != connections_.end()) entry->second->cold_bytes_are_there(std::move(bytes));
+      if (Connection* connection = find(id)) connection->cold_bytes_are_there(std::move(bytes));
     });
   });
 }

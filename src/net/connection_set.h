@@ -1,4 +1,8 @@
 // net/connection_set.h — the connections of one loop and what they share.
+//
+// They share the loop in turns. A connection that has work left after its turn waits in the backlog. At the end of each
+// iteration, after the responses of the others, the backlog gets as many bytes as the others have moved, but at least one
+// turn. So a small request waits for few turns of bulk transfers, and those still get half of a busy loop.
 #pragma once
 
 #include <atomic>
@@ -76,8 +80,10 @@ class alignas(kFalseSharingBytes) ConnectionSet {
 
   // For its connections.
   static constexpr std::size_t kScratch = 96 * KiB;  // holds what a producer sends ahead: five batches of 16 KiB
-  static constexpr std::int64_t kBytesPerTurn = 4 * MiB;  // then other connections have their turn; and
-  static constexpr std::int64_t kRequestCost = 16 * KiB;  // what a request counts for in it beside its bytes
+  // A turn ends after this many bytes, which also limits one sendfile call. A request counts for kRequestCost more.
+  static constexpr std::int64_t kBytesPerTurn = 512 * KiB;
+  static constexpr std::int64_t kLoginBytesPerTurn = 64 * KiB;  // until the client has logged in
+  static constexpr std::int64_t kRequestCost = 16 * KiB;
 
   EventLoop& loop() { return loop_; }
   RequestSink& sink() { return sink_; }
@@ -90,16 +96,16 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   // socket.request.max.bytes, or less if the memory budget is small.
   ByteCount largest_request() const;
   // For one read at a time. Its content is gone when another connection is driven.
-  MutableBytesView scratch() { return read_buffer_.prepare(); }
   ReadBuffer& read_buffer() { return read_buffer_; }
   SharedReads& shared_reads() { return shared_reads_; }
-  // False while a connection is being driven: another one must then use drive_later().
-  bool begin_driving();
-  void end_driving();
-  void drive_later(std::uint64_t id);
   // Drives the connection at the end of this loop iteration.
   void drive_deferred(std::uint64_t id);
-  void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted) { wake_when_memory_is_there(id, wanted, *budget_); }
+  // Adds the connection to the backlog.
+  void drive_later(std::uint64_t id);
+  // Counts the bytes of a turn.
+  void note_turn(ByteCount moved) {
+    if (!backlog_.empty()) backlog_share_ += moved;
+  }
   void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted, ByteBudget& budget);
   // For ByteBudget::take_if_available().
   void wake_when_memory_is_available(std::uint64_t id, ByteCount wanted, ByteBudget::Rank rank);
@@ -120,12 +126,22 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   // objects or that loop has kMaxGuests.
   void move_to_target(Connection& connection);
 
+  // For released programs (compat/).
+  MutableBytesView scratch();
+  bool begin_driving();
+  void end_driving();
+  void wake_when_memory_is_there(std::uint64_t id, ByteCount wanted);
+
  private:
+  // Null if the connection is not here.
+  Connection* find(std::uint64_t id) const;
   Connection& insert(std::unique_ptr<Transport> transport, std::shared_ptr<const protocol::Peer> peer);
   // Destroys the connection without telling the sink or the limits. Returns its peer.
   std::shared_ptr<const protocol::Peer> erase(std::uint64_t id);
   // Returns false if the set has kMaxGuests. Safe for all threads.
   bool admit_guest();
+  void defer_end_of_iteration();
+  void end_iteration();
   std::function<void()> memory_waker(std::uint64_t id);
   void check_progress();
   void wake_for_response_memory();
@@ -145,11 +161,15 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   SharedReads shared_reads_;
   std::unordered_map<std::uint64_t, std::unique_ptr<Connection>> connections_;
   std::vector<ConnectionSet*> siblings_;
+  std::vector<std::uint64_t> deferred_;
+  std::vector<std::uint64_t> backlog_;
+  ByteCount backlog_share_;  // in this iteration
   std::vector<std::uint64_t> waiting_for_responses_;  // in order of arrival
   TimerId progress_timer_ = 0;
   std::atomic<std::int32_t> guests_ = 0;  // including those that are on their way here
-  bool driving_ = false;
+  bool is_end_deferred_ = false;
   bool quiet_ = false;
+  bool driving_ = false;  // for begin_driving()
 };
 
 }  // namespace cordwood::net

@@ -2,13 +2,12 @@
 #include "net/connection.h"
 
 #include <gtest/gtest.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 
 #include <array>
 
 #include "net/connection_set.h"
 #include "net/net_testing.h"
+#include "protocol/request_queue.h"
 
 namespace cordwood::net::connection_test {
 namespace {
@@ -74,44 +73,17 @@ std::string framed_texts(std::initializer_list<std::string_view> bodies) {
   return all;
 }
 
-TEST(Connection, AHandlerMayMergeTheNextFramesIntoItsRequest) {
-  HeldRequests held;
-  std::vector<std::unique_ptr<protocol::Frame>> merged;
-  Stepped s([&](protocol::Request request) {
-    if (as_text(request.frame->bytes()) == "+a") {
-      EXPECT_TRUE(as_text(request.responder.read_ahead()).starts_with(framed_texts({"+b"})));
-      merged.push_back(request.responder.merge(1, framed("+b").size()));
-    }
-    held.hold(std::move(request));
-  });
-  s.sink.joining = "+";
-  auto client = s.connect();
-  s.send(client, as_bytes(framed_texts({"+a", "+b", "+c", "+a", "+b", "last"})));
-  s.run();
-  ASSERT_EQ(held.count(), 3U);
-  EXPECT_EQ(as_text(merged.at(1)->bytes()), framed_texts({"+b"}));
-  EXPECT_EQ(s.budget->used(), ByteCount{3 * 2 + 2 * 6});
-  std::array requests{held.take(), held.take(), held.take()};
-  EXPECT_TRUE(requests[2].responder.read_ahead().empty()) << "handle() has returned";
-  requests[2].responder.send(payload_of(framed_texts({"A2", "B2"})));
-  requests[1].responder.send(payload_of("C"));
-  requests[0].responder.send(payload_of(framed_texts({"A", "B"})));
-  s.run();
-  EXPECT_EQ(s.received(client), framed_texts({"A", "B", "C", "A2", "B2"}));
-  EXPECT_EQ(as_text(held.take().frame->bytes()), "last");
-}
-
 // Enough for one read to fill more than half of the read buffer.
 std::string large_frames(char first) {
   std::string all;
-  for (char letter = first; letter < first + 4; ++letter) all += text_of(framed("+" + std::string(16'000, letter)));
+  for (char letter = first; letter < first + 4; ++letter) all += text_of(framed("++" + std::string(16'000, letter)));
   return all;
 }
 
 TEST(Connection, FramesOfALargeReadShareItsBufferAndSurviveLaterReads) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
-  s.sink.joining = "+";
+  s.sink.pipelined = "++";
   const std::array clients{s.connect(), s.connect()};
   s.send(clients[0], as_bytes(large_frames('a')));
   s.run();
@@ -121,28 +93,9 @@ TEST(Connection, FramesOfALargeReadShareItsBufferAndSurviveLaterReads) {
   EXPECT_EQ(s.budget->used(), ByteCount{2 * ConnectionSet::kScratch});
   for (char letter = 'a'; letter < 'i'; ++letter) {
     protocol::Request request = held.take();
-    EXPECT_EQ(as_text(request.frame->bytes()), "+" + std::string(16'000, letter));
+    EXPECT_EQ(as_text(request.frame->bytes()), "++" + std::string(16'000, letter));
     request.responder.send(payload_of("ok"));
   }
-  EXPECT_EQ(s.budget->used(), ByteCount{0});
-}
-
-TEST(Connection, MergedFramesShareTheBufferToo) {
-  HeldRequests held;
-  std::unique_ptr<protocol::Frame> merged;
-  const std::string sent = large_frames('a');
-  const std::size_t frame_size = sent.size() / 4;
-  Stepped s([&](protocol::Request request) {
-    merged = request.responder.merge(3, 3 * frame_size);
-    held.hold(std::move(request));
-  });
-  auto client = s.connect();
-  s.send(client, as_bytes(sent));
-  s.run();
-  EXPECT_EQ(as_text(held.take().frame->bytes()), sent.substr(4, frame_size - 4));
-  EXPECT_EQ(as_text(merged->bytes()), sent.substr(frame_size));
-  EXPECT_EQ(s.budget->used(), ByteCount{ConnectionSet::kScratch});
-  merged.reset();
   EXPECT_EQ(s.budget->used(), ByteCount{0});
 }
 
@@ -158,7 +111,7 @@ TEST(Connection, FramesAreCopiedIfSharingWouldWasteMemory) {
   };
   EXPECT_EQ(memory_for(text_of(framed(std::string(16'000, 'a'))), 1 * MiB), 16'000) << "a small read";
   EXPECT_EQ(memory_for(framed_texts({"small"}) + large_frames('a'), 1 * MiB), 5) << "a small frame";
-  EXPECT_EQ(memory_for(large_frames('a'), 80'000), 16'001) << "a small budget";
+  EXPECT_EQ(memory_for(large_frames('a'), 80'000), 16'002) << "a small budget";
 }
 
 TEST(Connection, LargeFramesArriveWholeHoweverTheStreamIsCut) {
@@ -183,16 +136,6 @@ TEST(Connection, LargeFramesArriveWholeHoweverTheStreamIsCut) {
     for (const auto& frame : frames) arrived += text_of(framed(as_text(frame->bytes())));
     EXPECT_TRUE(arrived == sent) << "in pieces of " << piece;
   }
-}
-
-TEST(Connection, ReadAheadHoldsNoFrameThatIsTooLarge) {
-  std::size_t offered = 0;
-  Stepped s([&](protocol::Request request) { offered = request.responder.read_ahead().size(); },
-            {.request_max_bytes = {10}});
-  auto client = s.connect();
-  s.send(client, as_bytes(framed_texts({"first", "eleven long"})));
-  s.run();
-  EXPECT_EQ(offered, 10U);
 }
 
 TEST(Connection, HandsOverOneRequestAtATime) {
@@ -287,12 +230,12 @@ TEST(Connection, LimitsThePipelinedRequests) {
     held.hold(std::move(request));
   });
   auto client = s.connect();
-  for (std::size_t i = 0; i < Connection::kMaxPipelinedRequests + 2; ++i) s.send(client, framed("aa"));
+  for (std::size_t i = 0; i < protocol::RequestQueue::kMaxRequests + 2; ++i) s.send(client, framed("aa"));
   s.run();
-  ASSERT_EQ(held.count(), Connection::kMaxPipelinedRequests);
+  ASSERT_EQ(held.count(), protocol::RequestQueue::kMaxRequests);
   held.take().responder.send_nothing();
   s.run();
-  EXPECT_EQ(held.count(), Connection::kMaxPipelinedRequests);
+  EXPECT_EQ(held.count(), protocol::RequestQueue::kMaxRequests);
   // A request must not outlive its loop.
   while (held.count() > 0) held.take();
 }
@@ -352,10 +295,10 @@ TEST(Connection, MutedConnectionSendsItsResponseAndReadsOnlyAfterThePause) {
   EXPECT_EQ(as_text(held.take().frame->bytes()), "three");
 }
 
-TEST(Connection, HandsOverWhatJoinsAndAnswersInOrder) {
+TEST(Connection, RespondsInOrderAndSkipsARequestWithoutAResponse) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
-  s.sink.joining = "produce";
+  s.sink.pipelined = "produce";
   auto client = s.connect();
   s.send(client, in_one_go({"produce 1", "produce 2", "produce 3", "fetch", "metadata"}));
   s.run();
@@ -382,7 +325,7 @@ TEST(Connection, HandsOverWhatJoinsAndAnswersInOrder) {
 TEST(Connection, AResponseWaitsForOthersOnlyUntilTheEndOfTheLoopIteration) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
-  s.sink.joining = "produce";
+  s.sink.pipelined = "produce";
   auto client = s.connect();
   s.send(client, in_one_go({"produce 1", "produce 2", "produce 3"}));
   s.run();
@@ -405,7 +348,7 @@ TEST(Connection, AResponseWaitsForOthersOnlyUntilTheEndOfTheLoopIteration) {
 TEST(Connection, ARefusalWaitsForTheAnswersBeforeIt) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
-  s.sink.joining = "produce";
+  s.sink.pipelined = "produce";
   auto client = s.connect();
   s.send(client, in_one_go({"produce 1", "produce 2", "produce 3"}));
   s.run();
@@ -421,32 +364,9 @@ TEST(Connection, ARefusalWaitsForTheAnswersBeforeIt) {
   EXPECT_EQ(s.set.size(), 0u);
 }
 
-TEST(Connection, WhatHasNotArrivedYetJoinsNothing) {
-  HeldRequests held;
-  Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
-  s.sink.joining = "produce";
-  auto client = s.connect();
-  const ByteVector both = in_one_go({"produce 1", "produce 2"});
-  s.send(client, BytesView(both).first(both.size() - 1));
-  s.run();
-  ASSERT_EQ(held.count(), 1u);
-  s.send(client, BytesView(both).last(1));
-  s.run();
-  EXPECT_EQ(held.count(), 1u) << "nothing is read while a request waits";
-  held.take().responder.send(payload_of("1"));
-  s.run();
-  ASSERT_EQ(held.count(), 1u);
-  held.take().responder.send(payload_of("2"));
-  s.run();
-  EXPECT_EQ(s.received(client), text_of(in_one_go({"1", "2"})));
-}
-
-class ReadingToJoin : public ::testing::Test {
+class Pipelining : public ::testing::Test {
  protected:
-  ReadingToJoin() {
-    s.sink.joining = "+";
-    s.sink.invites_reading = true;
-  }
+  Pipelining() { s.sink.pipelined = "++"; }
   void send(std::string_view bytes) {
     s.send(client, as_bytes(bytes));
     s.run();
@@ -463,51 +383,31 @@ class ReadingToJoin : public ::testing::Test {
   HeldRequests held;  // must be destroyed before the loop
   UniqueFd client = s.connect();
   // Two of these do not fit into one read.
-  const std::string first = "+" + std::string(70'000, 'a');
-  const std::string second = "+" + std::string(70'000, 'b');
+  const std::string first = "++" + std::string(70'000, 'a');
+  const std::string second = "++" + std::string(70'000, 'b');
 };
 
-TEST_F(ReadingToJoin, JoinsRequestsThatNeedSeveralReads) {
-  send(framed_texts({first, second, "+c"}));
+TEST_F(Pipelining, HandsOverRequestsThatNeedSeveralReads) {
+  send(framed_texts({first, second, "++c"}));
   ASSERT_EQ(held.count(), 3U);
   EXPECT_EQ(respond("A"), first);
   EXPECT_EQ(respond("B"), second);
-  EXPECT_EQ(respond("C"), "+c");
+  EXPECT_EQ(respond("C"), "++c");
   EXPECT_EQ(s.received(client), framed_texts({"A", "B", "C"}));
   EXPECT_EQ(s.budget->used(), ByteCount{0});
 }
 
-TEST_F(ReadingToJoin, HoldsARequestThatDoesNotJoinAndLetsNoneOvertakeIt) {
+TEST_F(Pipelining, HoldsARequestOfAnotherApiAndLetsNoneOvertakeIt) {
   const std::string other = second.substr(1);
-  send(framed_texts({first, other, "+c"}));
+  send(framed_texts({first, other, "++c"}));
   ASSERT_EQ(held.count(), 1U);
   EXPECT_EQ(respond("A"), first);
   EXPECT_EQ(respond("B"), other);
-  EXPECT_EQ(respond("C"), "+c");
+  EXPECT_EQ(respond("C"), "++c");
 }
 
-TEST_F(ReadingToJoin, LeavesALargeRequestInTheSocket) {
-  send(framed_texts({"+a"}));
-  send(framed_texts({std::string(Connection::kMaxJoiningBytes + 1, '+')}).substr(0, 150'000));
-  EXPECT_EQ(s.budget->used(), ByteCount{2});
-  respond("A");
-  EXPECT_GT(s.budget->used(), ByteCount{149'000});
-}
-
-TEST_F(ReadingToJoin, FinishesAStartedFrameButDoesNotHandItOverTooLate) {
-  const std::string both = framed_texts({"+a", second});
-  send(both.substr(0, 100));
-  s.sink.joining.reset();
-  s.sink.invites_reading = false;
-  send(both.substr(100));
-  EXPECT_EQ(s.budget->used(), ByteCount{2 + 128 * KiB}) << "the block for " << second.size() << " bytes";
-  ASSERT_EQ(held.count(), 1U);
-  respond("A");
-  EXPECT_EQ(respond("B"), second);
-}
-
-TEST_F(ReadingToJoin, HandsOverAHeldRequestOncePipeliningIsAllowed) {
-  s.sink.joining.reset();
+TEST_F(Pipelining, HandsOverAHeldRequestOncePipeliningIsAllowed) {
+  s.sink.pipelined.reset();
   send(framed_texts({"+a1", "+a2", "+b"}));
   ASSERT_EQ(held.count(), 1U);
   const auto api_key = load_be<std::int16_t>(as_bytes(std::string_view("+a")), 0);
@@ -521,33 +421,28 @@ TEST_F(ReadingToJoin, HandsOverAHeldRequestOncePipeliningIsAllowed) {
   EXPECT_EQ(held.count(), 0U) << "the third request has another API key";
 }
 
-TEST_F(ReadingToJoin, StopsAtTheLimitOfPipelinedRequests) {
-  for (std::size_t i = 0; i < Connection::kMaxPipelinedRequests + 5; ++i) send(framed_texts({"+a"}));
-  EXPECT_EQ(held.count(), Connection::kMaxPipelinedRequests);
-}
-
-TEST_F(ReadingToJoin, HandsOverNothingAfterARequestThatClosesTheConnection) {
-  send(framed_texts({"+a", "+b"}));
+TEST_F(Pipelining, HandsOverNothingAfterARequestThatClosesTheConnection) {
+  send(framed_texts({"++a", "++b"}));
   ASSERT_EQ(held.count(), 2U);
   protocol::Request waiting = held.take();
   held.take().responder.close("it is invalid");
   s.run();
-  send(framed_texts({"+c"}));
+  send(framed_texts({"++c"}));
   waiting.responder.send(payload_of("A"));
   s.run();
   EXPECT_EQ(held.count(), 0U);
   EXPECT_EQ(s.received(client), framed_texts({"A"}));
 }
 
-TEST_F(ReadingToJoin, RespondsBeforeItClosesForAnInvalidSize) {
-  send(framed_texts({"+a"}) + "\xff\xff\xff\xff");
+TEST_F(Pipelining, RespondsBeforeItClosesForAnInvalidSize) {
+  send(framed_texts({"++a"}) + "\xff\xff\xff\xff");
   respond("A");
   EXPECT_EQ(s.received(client), framed_texts({"A"}));
   EXPECT_TRUE(s.closed(client));
 }
 
-TEST_F(ReadingToJoin, RespondsIfTheStreamEndsInsideTheNextRequest) {
-  send(framed_texts({"+a", second}).substr(0, 100));
+TEST_F(Pipelining, RespondsIfTheStreamEndsInsideTheNextRequest) {
+  send(framed_texts({"++a", second}).substr(0, 100));
   ::shutdown(client.get(), SHUT_WR);
   s.run();
   respond("A");
@@ -558,7 +453,7 @@ TEST_F(ReadingToJoin, RespondsIfTheStreamEndsInsideTheNextRequest) {
 TEST(Connection, GoesWithSeveralRequestsUnanswered) {
   HeldRequests held;
   Stepped s([&](protocol::Request request) { held.hold(std::move(request)); });
-  s.sink.joining = "produce";
+  s.sink.pipelined = "produce";
   auto client = s.connect();
   s.send(client, in_one_go({"produce 1", "produce 2"}));
   s.run();
@@ -653,109 +548,32 @@ TEST(Connection, AHalfSentFrameIsIdle) {
   EXPECT_EQ(s.sink.handled(), 0u);
 }
 
-// A connection that has received the start of a large frame. It uses TCP, because epoll ignores the low watermark of a
-// Unix socket.
-struct LargeFrame {
-  static constexpr std::size_t kPiece = 16 * KiB;
-  static constexpr DurationMs kMaxIdle{3000};
-
-  explicit LargeFrame(std::size_t size) : body(as_text(pattern(size))), frame(framed(body)), unsent(frame) {
-    const UniqueFd listener(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    auto* const raw = reinterpret_cast<sockaddr*>(&address);
-    socklen_t length = sizeof address;
-    CHECK(::bind(listener.get(), raw, length) == 0 && ::listen(listener.get(), 1) == 0, "listen");
-    CHECK(::getsockname(listener.get(), raw, &length) == 0, "getsockname");
-    client.emplace(ntohs(address.sin_port));
-    const int on = 1;
-    ::setsockopt(client->fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    server_fd = ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    // The kernel delays ACKs like this once a connection has exchanged a few requests and responses.
-    const int off = 0;
-    ::setsockopt(server_fd, IPPROTO_TCP, TCP_QUICKACK, &off, sizeof off);
-    s.serve(UniqueFd(server_fd));
-    send(kPiece);
-    EXPECT_TRUE(run_until([&] { return option(SOL_SOCKET, SO_RCVLOWAT) > 1; }));
-  }
-
-  void send(std::size_t count) {
-    count = std::min(count, unsent.size());
-    EXPECT_TRUE(client->send(unsent.first(count)));
-    unsent = unsent.subspan(count);
-    s.run();
-  }
-  bool run_until(const std::function<bool()>& is_done) {
-    for (int i = 0; i < 10'000 && !is_done(); ++i) {
-      ::usleep(1000);
-      s.run();
-    }
-    return is_done();
-  }
-  int option(int level, int name) const {
-    int value = 0;
-    socklen_t length = sizeof value;
-    ::getsockopt(server_fd, level, name, &value, &length);
-    return value;
-  }
-  bool has_unread_bytes() const {
-    char byte;
-    return ::recv(server_fd, &byte, 1, MSG_PEEK) > 0;
-  }
-
-  std::vector<std::string> requests;
-  Stepped s{[this](protocol::Request request) {
-              requests.emplace_back(as_text(request.frame->bytes()));
-              request.responder.send(payload_of("done"));
-            },
-            {.request_max_bytes = {10 * MiB}, .max_idle_ms = kMaxIdle}};
-  const std::string body;
-  const ByteVector frame;
-  BytesView unsent;
-  std::optional<TestClient> client;
-  int server_fd = -1;
-};
-
-TEST(Connection, ALargeFrameIsReadWithItsLastByteAndASmallOneMayFollow) {
-  for (const std::size_t size : {300 * KiB, 1 * MiB + 16 * KiB - 3, 3 * MiB}) {
-    LargeFrame large(size);
-    while (large.unsent.size() > 1) large.send(std::min(LargeFrame::kPiece, large.unsent.size() - 1));
-    EXPECT_TRUE(large.requests.empty());
-    large.send(1);
-    ASSERT_TRUE(large.run_until([&] { return large.requests.size() == 1; })) << size;
-    EXPECT_TRUE(large.requests[0] == large.body);
-    large.client->send_frame("small");
-    ASSERT_TRUE(large.run_until([&] { return large.requests.size() == 2; })) << size;
-    EXPECT_EQ(large.requests[1], "small");
-  }
-}
-
 TEST(Connection, ALargeFrameIsIdleOnlyOnceItsBytesStopComing) {
-  LargeFrame large(1 * MiB);
-  for (int i = 0; i < 5; ++i) {
-    large.send(100);
-    ASSERT_TRUE(large.run_until([&] { return large.has_unread_bytes(); })) << "a small piece must not wake the loop";
-    large.s.clock.advance(LargeFrame::kMaxIdle);
-    large.s.run();
-    ASSERT_EQ(large.s.set.size(), 1U);
+  Stepped s(TestSink::echo, {.max_idle_ms = {3000}});
+  auto client = s.connect();
+  const ByteVector frame = framed(std::string(1 * MiB, 'x'));
+  for (std::size_t piece = 0; piece < 5; ++piece) {
+    s.send(client, BytesView(frame).subspan(100 * piece, 100));
+    s.run();
+    s.clock.advance({2999});
+    s.run();
+    ASSERT_EQ(s.set.size(), 1U);
   }
-  // The kernel measures the age of the last piece, in real time.
-  EXPECT_TRUE(large.run_until([&] {
-    large.s.clock.advance(LargeFrame::kMaxIdle);
-    return large.s.set.size() == 0;
-  }));
-}
-
-TEST(Connection, DoesNotDelayAcksWithinALargeFrame) {
-  LargeFrame large(1 * MiB);
-  EXPECT_EQ(large.option(IPPROTO_TCP, TCP_QUICKACK), 1);
+  s.clock.advance({1});
+  s.run();
+  EXPECT_EQ(s.set.size(), 0U);
 }
 
 TEST(Connection, NoticesADisconnectWithinALargeFrame) {
-  LargeFrame large(1 * MiB);
-  large.send(100);
-  large.client->close();
-  EXPECT_TRUE(large.run_until([&] { return large.s.set.size() == 0; }));
-  EXPECT_EQ(large.s.budget->used(), ByteCount{0});
+  Stepped s;
+  auto client = s.connect();
+  s.send(client, BytesView(framed(std::string(1 * MiB, 'x'))).first(16 * KiB));
+  s.run();
+  EXPECT_GT(s.budget->used(), ByteCount{0});
+  client.reset();
+  s.run();
+  EXPECT_EQ(s.set.size(), 0U);
+  EXPECT_EQ(s.budget->used(), ByteCount{0});
 }
 
 TEST(Connection, NeverClosesForIdlenessWhenTheLimitIsNegativeOrEndless) {
@@ -880,6 +698,49 @@ TEST(Connection, AStreamOfSmallRequestsLeavesOthersTheirTurn) {
   while (s.loop->step({0}) > 0) answers += s.received(busy);
   EXPECT_EQ(answers.size(), many.size());
   EXPECT_EQ(s.sink.handled(), 10'001u);
+}
+
+// Connections whose requests are so many that they need several turns. `log` has the first byte of each request.
+struct Turns {
+  static constexpr std::size_t kRequestsPerTurn = ConnectionSet::kBytesPerTurn / ConnectionSet::kRequestCost;
+
+  void send(char name, std::size_t requests) {
+    std::string bytes;
+    for (std::size_t i = 0; i < requests; ++i) bytes += text_of(framed(std::string(1, name)));
+    s.send(clients.emplace_back(s.connect()), as_bytes(bytes));
+  }
+  std::string step() {
+    log.clear();
+    s.loop->step({0});
+    return log;
+  }
+
+  std::string log;
+  Stepped s{[this](protocol::Request request) {
+    log += as_text(request.frame->bytes());
+    request.responder.send_nothing();
+  }};
+  std::vector<UniqueFd> clients;
+};
+
+TEST(Connection, TheBacklogGetsOneTurnPerIterationAndGoesLast) {
+  Turns turns;
+  turns.send('a', 10 * Turns::kRequestsPerTurn);
+  turns.send('b', 10 * Turns::kRequestsPerTurn);
+  turns.step();
+  const std::string first = turns.step();
+  ASSERT_EQ(first, std::string(Turns::kRequestsPerTurn, first.at(0)));
+  turns.send('x', 1);
+  EXPECT_EQ(turns.step(), "x" + std::string(Turns::kRequestsPerTurn, first[0] == 'a' ? 'b' : 'a'));
+  EXPECT_EQ(turns.step(), first);
+}
+
+TEST(Connection, TheBacklogGetsAsMuchOfABusyLoopAsTheOthers) {
+  Turns turns;
+  turns.send('a', 10 * Turns::kRequestsPerTurn);
+  turns.step();
+  for (int i = 0; i < 6; ++i) turns.send('x', Turns::kRequestsPerTurn / 2);
+  EXPECT_EQ(turns.step(), std::string(3 * Turns::kRequestsPerTurn, 'x') + std::string(3 * Turns::kRequestsPerTurn, 'a'));
 }
 
 TEST(Connection, LargeRequestsWaitForMemoryAndAllArrive) {

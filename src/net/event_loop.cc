@@ -14,8 +14,8 @@ namespace {
 constexpr int kEventsPerTurn = 128;
 constexpr std::uint64_t kWakeToken = 0;  // watch ids are never 0
 
-// The loop of this thread, while it is ready to stand in for another.
-thread_local EventLoop* idle_loop = nullptr;
+// The loop of this thread, during an iteration in which it is mostly idle.
+thread_local const EventLoop* idle_loop = nullptr;
 }  // namespace
 
 Result<std::unique_ptr<EventLoop>> EventLoop::open(const Clock& clock) {
@@ -49,24 +49,16 @@ void EventLoop::refuse_and_drop() {
 
 void EventLoop::defer(std::function<void()> function) { deferred_.emplace_back(std::move(function)); }
 
-void EventLoop::post(std::function<void()> function) { enqueue(BoundFunction(std::move(function)), StandIn::forbidden); }
+void EventLoop::post(std::function<void()> function) { post_bound(BoundFunction(std::move(function))); }
 
-void EventLoop::post_bound(BoundFunction function) { enqueue(std::move(function), StandIn::allowed); }
-
-void EventLoop::enqueue(BoundFunction function, StandIn stand_in) {
-  const bool has_stand_in = stand_in == StandIn::allowed && idle_loop != nullptr && idle_loop->group_ == group_;
+void EventLoop::post_bound(BoundFunction function) {
   bool must_wake = false;
   {
     MutexLock lock(mu_);
     if (closed_) return;
     posted_.push_back(std::move(function));
-    last_idle_poster_ = has_stand_in ? idle_loop : nullptr;
+    last_idle_poster_ = idle_loop != nullptr && idle_loop->group_ == group_ ? idle_loop : nullptr;
     must_wake = !wake_written_ && !on_loop_thread();
-    // A second function wakes this loop after all, so that larger amounts of work stay on their own core.
-    if (must_wake && has_stand_in && posted_.size() == 1 && idle_loop->stands_in_for_ == nullptr) {
-      idle_loop->stands_in_for_ = this;
-      return;
-    }
     wake_written_ = wake_written_ || must_wake;
   }
   if (must_wake) wake();
@@ -150,57 +142,27 @@ void EventLoop::unwatch(WatchId id) {
 }
 
 void EventLoop::run() {
-  const std::lock_guard working(work_mu_);
-  spares_ = SpareStore::current();
-  iteration_end_ = clock_.monotonic();
-  mark_working(iteration_end_);
-  thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
-  while (!stopping_.load(std::memory_order_acquire)) {
-    turn(INT64_MAX);
-    iteration_end_ = clock_.monotonic();
-    if (const std::optional<Wakeups> wakeups = load_.update(iteration_end_)) set_wakeups(*wakeups);
-  }
-  mark_sleeping(iteration_end_);
-  spares_ = nullptr;
-  set_wakeups(Wakeups::preempt);
-  thread_.store(std::thread::id(), std::memory_order_relaxed);
+  enter();
+  while (!stopping_.load(std::memory_order_acquire)) turn(INT64_MAX);
+  leave();
   refuse_and_drop();
 }
 
-void EventLoop::cancel_stand_in() {
-  if (EventLoop* other = std::exchange(stands_in_for_, nullptr)) other->wake();
-}
-
-bool EventLoop::run_as_stand_in() {
-  const std::unique_lock working(work_mu_, std::try_to_lock);
-  if (!working || spares_ == nullptr) return true;
-  std::optional<MonotonicNs> earliest_before;
-  {
-    MutexLock lock(mu_);
-    if (wake_written_) return false;
-    earliest_before = timers_.earliest();
-    take_posted();
-  }
-  // The function frees objects that this loop's thread will need for its next request.
-  const SpareStore::Borrowed spares(*spares_);
-  const std::thread::id sleeping = thread_.exchange(std::this_thread::get_id(), std::memory_order_relaxed);
-  run_all();
-  std::swap(running_, deferred_);
-  run_all();
-  thread_.store(sleeping, std::memory_order_relaxed);
-
-  // Calls from the stand-in have not woken the sleeping thread.
-  MutexLock lock(mu_);
-  const std::optional<MonotonicNs> earliest = timers_.earliest();
-  const bool has_earlier_timer = earliest && (!earliest_before || *earliest < *earliest_before);
-  return has_earlier_timer || !posted_.empty() || !deferred_.empty() || stopping_.load(std::memory_order_relaxed);
-}
-
 std::size_t EventLoop::step(DurationMs at_most) {
-  thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
-  std::size_t ran = turn(at_most.value);
-  thread_.store(std::thread::id(), std::memory_order_relaxed);
+  enter();
+  const std::size_t ran = turn(at_most.value);
+  leave();
   return ran;
+}
+
+void EventLoop::enter() {
+  thread_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+  mark_working(clock_.monotonic());
+}
+
+void EventLoop::leave() {
+  mark_sleeping(clock_.monotonic());
+  thread_.store(std::thread::id(), std::memory_order_relaxed);
 }
 
 void EventLoop::stop() {
@@ -224,18 +186,14 @@ int EventLoop::wait_ms(std::int64_t at_most_ms) {
 }
 
 int EventLoop::wait_for_events(std::span<epoll_event> events, int timeout_ms) {
-  const bool sleeps_in_group = timeout_ms != 0 && group_ != nullptr && spares_ != nullptr;
-  if (sleeps_in_group) {
-    mark_sleeping(iteration_end_);
-    work_mu_.unlock();
-  }
+  const MonotonicNs before = timeout_ms != 0 ? clock_.monotonic() : MonotonicNs();
+  if (timeout_ms != 0) mark_sleeping(before);
   const int count = ::epoll_wait(epoll_.get(), events.data(), static_cast<int>(events.size()), timeout_ms);
   CHECK(count >= 0 || errno == EINTR, "epoll_wait: errno {}", errno);
-  if (sleeps_in_group) {
-    work_mu_.lock();
+  if (timeout_ms != 0) {
     const MonotonicNs now = clock_.monotonic();
     mark_working(now);
-    if (count == 1 && now - iteration_end_ >= kIdleSleep) idle_loop = this;
+    if (group_ != nullptr && count == 1 && now - before >= kIdleSleep) idle_loop = this;
   }
   return std::max(count, 0);
 }
@@ -262,7 +220,6 @@ std::size_t EventLoop::turn(std::int64_t wait_at_most_ms) {
     if (events[i].data.u64 == kWakeToken) continue;
     // Looked up anew for each event: a handler that ran before may have unwatched this one.
     if (Watch* watch = find(events[i].data.u64)) {
-      load_.note_event(events[i].data.u64);
       watch->handler->on_events(events[i].events);
       ++ran;
     }
@@ -273,33 +230,15 @@ std::size_t EventLoop::turn(std::int64_t wait_at_most_ms) {
   {
     MutexLock lock(mu_);
     wake_written_ = false;
-    take_posted();
+    std::swap(running_, posted_);
+    idle_poster_ = std::exchange(last_idle_poster_, nullptr);
   }
   ran += run_all();
-
-  // This comes before the loop's own responses, so that a record reaches its consumer as early as possible.
-  if (std::exchange(idle_loop, nullptr) == this && stands_in_for_ == nullptr) ran += run_follow_up();
-  if (EventLoop* other = std::exchange(stands_in_for_, nullptr); other && other->run_as_stand_in()) other->wake();
+  idle_poster_ = nullptr;
+  idle_loop = nullptr;
 
   std::swap(running_, deferred_);
   return ran + run_all();
-}
-
-std::size_t EventLoop::run_follow_up() {
-  {
-    MutexLock lock(mu_);
-    if (posted_.size() != 1 || last_idle_poster_ == nullptr) return 0;
-    take_posted();
-  }
-  const std::ptrdiff_t deferred_earlier = std::ssize(deferred_);
-  const std::size_t ran = run_all();
-  std::ranges::rotate(deferred_, deferred_.begin() + deferred_earlier);
-  return ran;
-}
-
-void EventLoop::take_posted() {
-  std::swap(running_, posted_);
-  idle_poster_ = std::exchange(last_idle_poster_, nullptr);
 }
 
 std::size_t EventLoop::run_all() {
@@ -309,7 +248,6 @@ std::size_t EventLoop::run_all() {
     function = {};
   }
   running_.clear();
-  idle_poster_ = nullptr;
   return ran;
 }
 

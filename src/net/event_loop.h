@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <span>
 #include <thread>
 #include <vector>
@@ -19,8 +18,6 @@
 #include "base/mutex.h"
 #include "base/result.h"
 #include "base/threads/per_thread.h"
-#include "base/threads/spare_store.h"
-#include "net/scheduling/loop_load.h"
 #include "net/timer_heap.h"
 #include "net/unique_fd.h"
 
@@ -56,16 +53,11 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   // a deferred function calls it, `function` runs in the next iteration.
   void defer(std::function<void()> function);
 
-  // Lets loops with the same `group` stand in for each other. If a mostly idle loop calls post_bound() of a sleeping one,
-  // it runs that function before its own deferred ones, which is faster than waking a thread. Meanwhile it counts as
-  // the other loop's thread. A single function that it passes to its own post_bound() runs at the same point.
-  // Call this before run(), and destroy no loop of the group while another is running.
+  // Makes this loop known to the idle_poster() of the others in `group`. Call it before run().
   void join_group(const void* group) { group_ = group; }
   // A loop is mostly idle if it has slept this long, and a single event has woken it.
   static constexpr DurationNs kIdleSleep{200'000};
-  // Wakes the loop that this one was going to stand in for, if any. Call it on this loop before work that may take long.
-  void cancel_stand_in();
-  // Inside a posted function: the mostly idle loop of the group that called post_bound(), which may be this one. Otherwise
+  // Inside a posted function: the mostly idle loop of the group that posted it, which may be this one. Otherwise
   // null. It is only a hint, because functions that run in the same iteration all get the value of the last one.
   const EventLoop* idle_poster() const { return idle_poster_; }
 
@@ -75,19 +67,21 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   Result<void> change(WatchId id, std::uint32_t epoll_events);
   void unwatch(WatchId id);
 
-  // Turns until stop(). The turn that is under way is finished. Under heavy traffic, this changes the scheduling policy of
-  // the calling thread (net/scheduling/loop_load.h).
+  // Turns until stop(). The turn that is under way is finished.
   void run();
   // One turn: waits at most `at_most` for something to do, does what is there, and answers how many functions and
   // handlers ran.
   std::size_t step(DurationMs at_most);
   void stop();
 
-  // How long run() has not been waiting for events, in a loop that has joined a group. Safe for all threads.
+  // How long the loop has run without waiting for events. Safe for all threads.
   DurationNs busy_time() const;
 
-  // True inside of run() and step() of this loop, and while standing in for it.
+  // True inside of run() and step() of this loop.
   bool on_loop_thread() const { return thread_.load(std::memory_order_relaxed) == std::this_thread::get_id(); }
+
+  // For released programs (compat/).
+  void cancel_stand_in();
 
  private:
   struct Watch {
@@ -102,17 +96,11 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   int wait_ms(std::int64_t at_most_ms);
   // Returns the number of events.
   int wait_for_events(std::span<epoll_event> events, int timeout_ms);
+  void enter();
+  void leave();
   void mark_working(MonotonicNs now);
   void mark_sleeping(MonotonicNs now);
-  enum class StandIn { allowed, forbidden };
-  void enqueue(BoundFunction function, StandIn stand_in);
-  // Runs the posted function on the calling thread, if this loop sleeps. Returns whether this loop must be woken.
-  bool run_as_stand_in();
-  // Runs a single function that this idle loop has posted to itself, and moves what it defers to the front of deferred_.
-  std::size_t run_follow_up();
   std::size_t run_due_timers();
-  // Moves posted_ to running_.
-  void take_posted() REQUIRES(mu_);
   // Runs and empties running_.
   std::size_t run_all();
   void refuse_and_drop();
@@ -125,11 +113,6 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   std::atomic<bool> stopping_{false};
 
   const void* group_ = nullptr;
-  // Held by the thread that does this loop's work. run() releases it only to sleep.
-  std::mutex work_mu_;  // not a Mutex, because the analysis cannot follow a conditional release
-  SpareStore* spares_ = nullptr;  // of the thread in run(), and null outside of it
-  MonotonicNs iteration_end_;
-  EventLoop* stands_in_for_ = nullptr;  // in this iteration
   const EventLoop* idle_poster_ = nullptr;  // of running_
 
   std::vector<Watch> watches_;
@@ -144,7 +127,6 @@ class alignas(kFalseSharingBytes) EventLoop final : public Executor {
   bool wake_written_ GUARDED_BY(mu_) = false;
   bool closed_ GUARDED_BY(mu_) = false;
 
-  LoopLoad load_;
   // Twice the busy time while the loop sleeps. While it works: twice the busy time minus the clock, plus 1. It is one
   // number, so that a reader needs no lock.
   std::atomic<std::int64_t> busy_mark_{0};

@@ -12,20 +12,14 @@
 
 namespace cordwood::net {
 
-// One for each reader, so that a frame does not write to a use count that all connections share.
-struct alignas(kFalseSharingBytes / 2) FrameReader::Sources {
-  void give_back(MemoryBlock block, std::size_t frame_size, std::size_t charged) const {
-    if (frame_size <= kFirstPiece) {
-      pool->give_back_small(std::move(block));
-    } else {
-      pool->give_back(std::move(block));
-    }
-    budget->give_back({static_cast<std::int64_t>(charged)});
+void FrameReader::Sources::give_back(MemoryBlock block, std::size_t frame_size, std::size_t charged) const {
+  if (frame_size <= kFirstPiece) {
+    pool->give_back_small(std::move(block));
+  } else {
+    pool->give_back(std::move(block));
   }
-
-  std::shared_ptr<FramePool> pool;
-  std::shared_ptr<ByteBudget> budget;
-};
+  budget->give_back({static_cast<std::int64_t>(charged)});
+}
 
 struct FrameReader::Reservations {
   std::vector<MemoryReservation> each;
@@ -34,7 +28,7 @@ struct FrameReader::Reservations {
 class FrameReader::PooledFrame final : public protocol::Frame {
  public:
   PooledFrame(MemoryBlock block, std::size_t size, std::size_t charged, std::shared_ptr<const Sources> sources,
-              std::unique_ptr<Reservations> reservations = nullptr)
+              std::unique_ptr<Reservations> reservations)
       : block_(std::move(block)),
         size_(size),
         charged_(charged),
@@ -120,14 +114,6 @@ std::unique_ptr<protocol::Frame> FrameReader::frame() {
   size_ = 0;
   filled_ = 0;
   return whole;
-}
-
-std::unique_ptr<protocol::Frame> FrameReader::frame_of(BytesView bytes) {
-  CHECK(bytes.size() <= kFirstPiece, "{} bytes are too many to copy into a frame", bytes.size());
-  budget().take({std::ssize(bytes)});
-  MemoryBlock block = sources_->pool->take_small(bytes.size());
-  std::memcpy(block.data(), bytes.data(), bytes.size());
-  return std::make_unique<PooledFrame>(std::move(block), bytes.size(), bytes.size(), sources_);
 }
 
 bool FrameReader::make_room() {

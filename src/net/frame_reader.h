@@ -64,15 +64,9 @@ class FrameReader {
 
   // After frame_ready, once.
   std::unique_ptr<protocol::Frame> frame();
-  // Copies at most kFirstPiece bytes into a frame that counts towards the budget like any other.
-  std::unique_ptr<protocol::Frame> frame_of(BytesView bytes);
 
   bool inside_frame() const { return size_bytes_ > 0; }
   std::int32_t announced_size() const { return size_; }
-  // The bytes of the current frame that have not arrived. Zero while its size is unknown.
-  std::int64_t missing_bytes() const {
-    return size_bytes_ == sizeof(size_field_) ? size_ - static_cast<std::int64_t>(filled_) : 0;
-  }
   // True while this frame takes more memory than the budget has; everybody else waits for it.
   bool overdrawn() const { return overdrawn_; }
   ByteCount memory_wanted() const { return {static_cast<std::int64_t>(wanted_)}; }
@@ -82,8 +76,18 @@ class FrameReader {
   // With Advance::minimal, a frame of up to this size never waits for the budget. Most logins need no larger one.
   static constexpr std::size_t kMinimalGuarantee = 16 * KiB;
 
+  // For released programs (compat/).
+  std::unique_ptr<protocol::Frame> frame_of(BytesView bytes);
+  std::int64_t missing_bytes() const;
+
  private:
-  struct Sources;
+  // One for each reader, so that a frame does not write to a use count that all connections share.
+  struct alignas(kFalseSharingBytes / 2) Sources {
+    void give_back(MemoryBlock block, std::size_t frame_size, std::size_t charged) const;
+
+    std::shared_ptr<FramePool> pool;
+    std::shared_ptr<ByteBudget> budget;
+  };
   class PooledFrame;
   struct Reservations;
 

@@ -117,12 +117,11 @@ class TestSink final : public RequestSink {
       MutexLock lock(mu_);
       ++handled_;
     }
+    if (pipelined && as_text(request.frame->bytes()).starts_with(*pipelined)) {
+      request.responder.allow_pipelining(load_be<std::int16_t>(request.frame->bytes(), 0));
+    }
     function_(std::move(request));
   }
-  bool joins(const protocol::Peer&, BytesView frame) override {
-    return joining && as_text(frame).starts_with(*joining);
-  }
-  bool may_be_joined(const protocol::Peer&) override { return invites_reading; }
   bool may_move(const protocol::Peer&) override {
     ++move_requests;
     return allows_moves;
@@ -133,8 +132,8 @@ class TestSink final : public RequestSink {
     changed_.notify_all();
   }
 
-  std::optional<std::string> joining;  // a request that begins like this joins those that wait
-  bool invites_reading = false;        // the result of may_be_joined()
+  // A request that begins like this allows pipelining. Its first two bytes are its API key.
+  std::optional<std::string> pipelined;
   std::atomic<bool> allows_moves = false;
   std::atomic<int> move_requests{0};
 

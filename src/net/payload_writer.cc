@@ -81,11 +81,6 @@ void PayloadWriter::start(protocol::Payload payload) {
   busy_ = true;
 }
 
-void PayloadWriter::start_framed(protocol::Payload payload) {
-  start(std::move(payload));
-  length_sent_ = sizeof length_;
-}
-
 ByteCount PayloadWriter::memory_held() const {
   if (!busy_) return {0};
   std::size_t bytes = rest_.capacity() + payload_.pieces.capacity() * sizeof(protocol::Payload::Piece);
@@ -96,23 +91,15 @@ ByteCount PayloadWriter::memory_held() const {
 }
 
 bool PayloadWriter::join(protocol::Payload& payload) {
-  return append(payload, sizeof length_);
-}
-
-bool PayloadWriter::join_framed(protocol::Payload& payload) {
-  return append(payload, 0);
-}
-
-bool PayloadWriter::append(protocol::Payload& payload, std::size_t length_bytes) {
   if (!error_.empty() || payload_.pieces.size() != 1 || payload.pieces.size() != 1) return false;
   auto* const first = std::get_if<ByteVector>(&payload_.pieces.front());
   const auto* const next = std::get_if<ByteVector>(&payload.pieces.front());
   if (first == nullptr || next == nullptr || next->size() > kMaxJoinedResponseBytes) return false;
   const std::size_t at = first->size();
   if (std::cmp_greater(at, kReadPiece)) return false;
-  first->resize(at + length_bytes + next->size());
-  if (length_bytes > 0) store_be<std::int32_t>(*first, at, static_cast<std::int32_t>(next->size()));
-  std::copy(next->begin(), next->end(), first->data() + at + length_bytes);
+  first->resize(at + sizeof length_ + next->size());
+  store_be<std::int32_t>(*first, at, static_cast<std::int32_t>(next->size()));
+  std::copy(next->begin(), next->end(), first->data() + at + sizeof length_);
   protocol::recycle(payload);
   return true;
 }

@@ -42,9 +42,6 @@ class PayloadWriter {
   // Takes a further response, so that both leave in one system call. Call it between start() and write(). Returns
   // false, and leaves `payload` alone, unless it is small and in memory.
   bool join(protocol::Payload& payload);
-  // The same two for a payload that already has the size in front of each response in it.
-  void start_framed(protocol::Payload payload);
-  bool join_framed(protocol::Payload& payload);
   bool busy() const { return busy_; }
   // `mode` applies to opening a file, and under TLS also to reading it. Only with ReadMode::cached_only can the result be cold_file.
   Progress write(Transport& transport, ByteCount at_most, ReadMode mode);
@@ -70,13 +67,16 @@ class PayloadWriter {
   static constexpr std::int64_t kGatherAtMost = 256 * KiB;
   static constexpr std::int64_t kMaxColdBytes = 1 * MiB;
 
+  // For released programs (compat/). start() and join() for a payload that has the size in front of each response.
+  void start_framed(protocol::Payload payload);
+  bool join_framed(protocol::Payload& payload);
+
  private:
   struct Joined {
     BytesView bytes;
     More more = More::no;  // yes if a range follows that goes by sendfile
   };
 
-  bool append(protocol::Payload& payload, std::size_t length_bytes);
   Moved send_rest(Transport& transport);
   Moved send_range(Transport& transport, const ByteSource& file, const FileRange& range, ByteCount at_most);
   Moved send_joined(Transport& transport, const Joined& joined);

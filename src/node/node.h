@@ -79,8 +79,6 @@ class Node {
    public:
     void plug_in(broker::Broker& broker) { broker_ = &broker; }
     void handle(protocol::Request request) override { broker_->handle(std::move(request)); }
-    bool joins(const protocol::Peer& peer, BytesView frame) override { return broker_->joins(peer, frame); }
-    bool may_be_joined(const protocol::Peer& peer) override { return broker_->may_be_joined(peer); }
     bool may_move(const protocol::Peer& peer) override;
     bool has_small_response(BytesView frame) override;
     void disconnected(const protocol::Peer& peer) override { broker_->disconnected(peer); }

@@ -56,7 +56,7 @@ class ResponseChannel {
   virtual void close(std::uint64_t sequence, std::string why) = 0;   // as Kafka: no answer, connection closed
   // Stops reading requests from the connection for `duration`. Responses are still sent.
   virtual void mute(DurationMs /*duration*/) {}
-  // The request has had its effect and only waits for its response. Once that holds for all waiting requests, the
+  // No later request can overtake this one or depends on its outcome. Once that holds for all requests in progress, the
   // connection may hand over further ones with this API key. Responses still leave in request order.
   virtual void allow_pipelining(std::uint64_t /*sequence*/, std::int16_t /*api_key*/) {}
   // A SASL login has succeeded. Later requests carry `peer`, and the limits for unauthenticated connections end. Call it
@@ -65,11 +65,9 @@ class ResponseChannel {
   // Closes the connection as soon as the response to `sequence` has been written, and hands over no further request.
   // Call it before the response is sent.
   virtual void close_after(std::uint64_t /*sequence*/, std::string /*why*/) {}
-  // Returns bytes that have already been received after this request. They start with the size of the next frame, and
-  // may end inside a frame. They are available, and stay valid, only until RequestSink::handle() returns.
+
+  // For released programs (compat/). Cordwood's connections offer no bytes, so there is nothing to merge.
   virtual BytesView read_ahead(std::uint64_t /*sequence*/) { return {}; }
-  // Makes the first `count` frames of read_ahead(), which take `size` bytes, part of this request, and returns a copy
-  // of those bytes. The payload of the response must then hold all `count` + 1 responses, each after its size.
   virtual std::unique_ptr<Frame> merge(std::uint64_t /*sequence*/, std::size_t /*count*/, std::size_t /*size*/) {
     return nullptr;
   }
@@ -119,7 +117,8 @@ class Responder {
   void close_after_response(std::string why) {
     if (channel_) channel_->close_after(sequence_, std::move(why));
   }
-  // See ResponseChannel::read_ahead() and merge().
+
+  // For released programs (compat/).
   BytesView read_ahead() { return channel_ ? channel_->read_ahead(sequence_) : BytesView(); }
   std::unique_ptr<Frame> merge(std::size_t count, std::size_t size) { return channel_->merge(sequence_, count, size); }
 

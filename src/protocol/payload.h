@@ -21,7 +21,7 @@ struct Records {
   }
 };
 
-// Without the four bytes of the frame's length: the sender adds them. ResponseChannel::merge() is the exception.
+// Without the four bytes of the frame's length: the sender adds them.
 struct Payload {
   using Piece = std::variant<ByteVector, FileRange>;
   std::vector<Piece> pieces;

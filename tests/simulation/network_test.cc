@@ -32,7 +32,6 @@ class SimulatedNetworkTest : public testing::Test {
 
   void listen() {
     Service service{.handle = [this](protocol::Request request) { requests_.push_back(std::move(request)); },
-                    .joins = [this](const protocol::Peer&, BytesView) { return joins_; },
                     .disconnected = [this](const protocol::Peer&) { ++disconnects_; }};
     listener_.emplace(server_loop_, logger_, protocol::Peer(), std::move(service));
     listener_->set_serving(true);
@@ -63,7 +62,6 @@ class SimulatedNetworkTest : public testing::Test {
   SimulatedExecutor server_loop_{server_, "loop"};
   std::vector<protocol::Request> requests_;
   std::optional<Listener> listener_;
-  bool joins_ = false;
   int disconnects_ = 0;
   Process client_{scheduler_, "client"};
   NetworkInterface interface_{network_, client_, kClient};
@@ -81,9 +79,9 @@ TEST_F(SimulatedNetworkTest, HandsOverOneRequestAtATime) {
   EXPECT_THAT(outcomes_, ElementsAre("first"));
 }
 
-TEST_F(SimulatedNetworkTest, ResponsesToJoinedRequestsLeaveInRequestOrder) {
-  joins_ = true;
+TEST_F(SimulatedNetworkTest, ResponsesToPipelinedRequestsLeaveInRequestOrder) {
   send();
+  requests_.at(0).responder.allow_pipelining(kProduce);
   send();
   respond(1, "second");
   EXPECT_THAT(outcomes_, IsEmpty());

@@ -13,6 +13,7 @@ namespace cordwood {
 
 class SpareStore {
  public:
+  // For released programs (compat/).
   // While it exists, the calling thread uses the store of another thread. That thread must neither use it nor end.
   class Borrowed {
    public:

@@ -1,13 +1,14 @@
 #include "broker/simulation/listener.h"
 
-#include <algorithm>
 #include <list>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "broker/simulation/owned_frame.h"
 #include "protocol/header.h"
+#include "protocol/request_queue.h"
 
 namespace cordwood::broker::simulation {
 namespace {
@@ -41,7 +42,7 @@ class Listener::Connection final : public WireEnd,
                                    public std::enable_shared_from_this<Connection> {
  public:
   Connection(Listener& listener, std::shared_ptr<Wire> wire, std::shared_ptr<const protocol::Peer> peer)
-      : listener_(&listener), wire_(std::move(wire)), peer_(std::move(peer)) {
+      : listener_(&listener), wire_(std::move(wire)), peer_(std::move(peer)), requests_(listener.loop_.scheduler()) {
     wire_->attach(Side::server, *this);
   }
 
@@ -58,31 +59,34 @@ class Listener::Connection final : public WireEnd,
   }
 
   void send(std::uint64_t sequence, protocol::Payload payload) override {
-    update(sequence, [payload = std::move(payload)](Awaited& awaited) mutable {
-      awaited.is_done = true;
-      awaited.response = std::move(payload);
-    });
+    update(
+        [this, sequence, payload = std::move(payload)]() mutable { requests_.respond(sequence, std::move(payload)); });
   }
 
   void send_nothing(std::uint64_t sequence) override {
-    update(sequence, [](Awaited& awaited) { awaited.is_done = true; });
-  }
-
-  void close(std::uint64_t sequence, std::string why) override {
-    update(sequence, [why = std::move(why)](Awaited& awaited) {
-      awaited.is_done = true;
-      awaited.close_reason = why;
+    update([this, sequence] {
+      requests_.respond_nothing(sequence);
+      headers_.erase(sequence);
     });
   }
 
+  void close(std::uint64_t sequence, std::string why) override {
+    update([this, sequence, why = std::move(why)] { requests_.fail(sequence, why); });
+  }
+
+  void close_after(std::uint64_t sequence, std::string why) override {
+    update([this, sequence, why = std::move(why)] { requests_.close_after(sequence, why); });
+  }
+
   void allow_pipelining(std::uint64_t sequence, std::int16_t api_key) override {
-    update(sequence, [api_key](Awaited& awaited) { awaited.pipelined_api = api_key; });
+    update([this, sequence, api_key] { requests_.allow_pipelining(sequence, api_key); });
   }
 
   void mute(DurationMs duration) override {
-    if (listener_ == nullptr) return;
-    muted_until_ = std::max(muted_until_, loop().scheduler().monotonic() + to_ns(duration));
-    loop().schedule(muted_until_, [self = shared_from_this()] { self->drive(); });
+    update([this, duration] {
+      requests_.mute(duration);
+      loop().schedule(requests_.muted_until(), [self = shared_from_this()] { self->drive(); });
+    });
   }
 
   void drive_later() {
@@ -97,7 +101,7 @@ class Listener::Connection final : public WireEnd,
   void detach() {
     listener_ = nullptr;
     wire_->close(Side::server, unread_.empty() ? Closing::orderly : Closing::reset);
-    awaited_.clear();
+    while (requests_.next_response() != nullptr) requests_.pop_response();  // They may hold files.
   }
 
   void end() {
@@ -113,28 +117,17 @@ class Listener::Connection final : public WireEnd,
     Message header;
     ByteVector frame;
   };
-  struct Awaited {
-    std::uint64_t sequence = 0;
-    Message header;
-    std::optional<std::int16_t> pipelined_api;
-    bool is_done = false;
-    std::optional<protocol::Payload> response;
-    std::optional<std::string> close_reason;
-  };
 
   SimulatedExecutor& loop() { return listener_->loop_; }
 
-  // Changes a waiting request on the loop.
-  void update(std::uint64_t sequence, std::function<void(Awaited&)> change) {
+  // Changes the queue, on the loop.
+  void update(std::function<void()> change) {
     if (listener_ == nullptr) return;
     if (!loop().is_current()) {
-      return loop().post([self = shared_from_this(), sequence, change = std::move(change)]() mutable {
-        self->update(sequence, std::move(change));
-      });
+      return loop().post(
+          [self = shared_from_this(), change = std::move(change)]() mutable { self->update(std::move(change)); });
     }
-    const auto awaited = std::ranges::find(awaited_, sequence, &Awaited::sequence);
-    if (awaited == awaited_.end() || awaited->is_done) return;
-    change(*awaited);
+    change();
     if (!is_driving_) drive();
   }
 
@@ -151,11 +144,16 @@ class Listener::Connection final : public WireEnd,
 
   // Takes one step. Returns false if the connection has to wait.
   bool advance() {
-    if (peer_closing_ == Closing::reset || (peer_closing_ && awaited_.empty() && unread_.empty())) {
+    using State = protocol::RequestQueue::State;
+    const State state = requests_.state();
+    if (state == State::failed || state == State::finished) {
+      listener_->logger_.info("closing the connection from {}: {}", peer_->remote_host, requests_.close_reason());
       end();
-    } else if (!awaited_.empty() && awaited_.front().is_done) {
-      respond();
-    } else if (may_hand_over()) {
+    } else if (peer_closing_ == Closing::reset || (peer_closing_ && requests_.empty() && unread_.empty())) {
+      end();
+    } else if (protocol::Payload* response = requests_.next_response()) {
+      respond(std::move(*response));
+    } else if (listener_->is_serving_ && !unread_.empty() && requests_.may_start(unread_.front().frame)) {
       hand_over();
     } else {
       return false;
@@ -163,36 +161,21 @@ class Listener::Connection final : public WireEnd,
     return true;
   }
 
-  void respond() {
-    Awaited awaited = std::move(awaited_.front());
-    awaited_.pop_front();
-    if (awaited.close_reason) {
-      listener_->logger_.info("closing the connection from {}: {}", peer_->remote_host, *awaited.close_reason);
-      return end();
-    }
-    if (!awaited.response) return;
-    const std::size_t header_size = response_header_size(*awaited.response, awaited.header);
-    awaited.header.is_response = true;
-    wire_->send(Side::server, std::move(awaited.header), *std::move(awaited.response), header_size);
-  }
-
-  bool may_hand_over() {
-    if (unread_.empty() || !listener_->is_serving_ || loop().scheduler().monotonic() < muted_until_) return false;
-    const Unread& next = unread_.front();
-    const auto lets_it_pass = [&](const Awaited& awaited) {
-      return !awaited.close_reason && awaited.pipelined_api == next.header.api_key;
-    };
-    if (std::ranges::all_of(awaited_, lets_it_pass)) return true;
-    return listener_->service_.joins && listener_->service_.joins(*peer_, next.frame);
+  void respond(protocol::Payload response) {
+    Message header = std::move(headers_.extract(requests_.pop_response()).mapped());
+    const std::size_t header_size = response_header_size(response, header);
+    header.is_response = true;
+    wire_->send(Side::server, std::move(header), std::move(response), header_size);
   }
 
   void hand_over() {
     Unread next = std::move(unread_.front());
     unread_.pop_front();
-    awaited_.push_back({.sequence = ++last_sequence_, .header = std::move(next.header)});
+    const std::uint64_t sequence = requests_.start();
+    headers_.emplace(sequence, std::move(next.header));
     listener_->service_.handle({.frame = std::make_unique<OwnedFrame>(std::move(next.frame)),
                                 .peer = peer_,
-                                .responder = protocol::Responder(shared_from_this(), last_sequence_),
+                                .responder = protocol::Responder(shared_from_this(), sequence),
                                 .received = loop().scheduler().monotonic()});
   }
 
@@ -200,10 +183,9 @@ class Listener::Connection final : public WireEnd,
   std::shared_ptr<Wire> wire_;
   std::shared_ptr<const protocol::Peer> peer_;
   std::list<Unread> unread_;
-  std::list<Awaited> awaited_;
-  std::uint64_t last_sequence_ = 0;
+  protocol::RequestQueue requests_;
+  std::map<std::uint64_t, Message> headers_;  // of the requests in the queue, by sequence number
   std::optional<Closing> peer_closing_;
-  MonotonicNs muted_until_;
   bool is_drive_posted_ = false;
   bool is_driving_ = false;
 };

@@ -1,9 +1,7 @@
-// The server side of simulated connections. It follows the rules of net::Connection:
+// The server side of simulated connections. Like net::Connection, it leaves the order of requests and responses to a
+// protocol::RequestQueue.
 //
-// - The next request is handed over when all earlier ones have their responses, when the service says that it joins
-//   them, or when all of them have allowed pipelining for its API.
-// - Responses leave in request order.
-// - After an orderly close by the client, the requests that have arrived are still handled. After a reset they are not.
+// After an orderly close by the client, the requests that have arrived are still handled. After a reset they are not.
 #pragma once
 
 #include <cstdint>
@@ -22,7 +20,7 @@ namespace cordwood::broker::simulation {
 // See net::RequestSink.
 struct Service {
   std::function<void(protocol::Request)> handle;
-  std::function<bool(const protocol::Peer&, BytesView)> joins;  // may be empty
+  std::function<bool(const protocol::Peer&, BytesView)> joins;  // For released programs (compat/). Never called.
   std::function<void(const protocol::Peer&)> disconnected;
 };
 

@@ -91,7 +91,6 @@ Result<void> Machine::start_broker(storage::LogEnvironment environment) {
   running.broker = TRY(Broker::start(std::move(environment), config_, std::move(options)));
   Broker& broker = *running.broker;
   listen({.handle = [&broker](protocol::Request request) { broker.handle(std::move(request)); },
-          .joins = [&broker](const protocol::Peer& peer, BytesView frame) { return broker.joins(peer, frame); },
           .disconnected = [&broker](const protocol::Peer& peer) { broker.disconnected(peer); }});
   broker.on_fatal([this, &running](const std::string& why) {
     if (running.process.is_killed()) return;

@@ -97,14 +97,13 @@ TEST(LoginGate, ClosesAtOnceWhenTheClientLeavesAfterTheLastResponse) {
   EXPECT_TRUE(sink.wait_for_disconnects(1));
 }
 
-TEST(LoginGate, NeitherJoinsNorPipelinesBeforeTheLogin) {
+TEST(LoginGate, DoesNotPipelineBeforeTheLogin) {
   HeldRequests held;
   TestSink sink([&](protocol::Request request) {
     if (as_text(request.frame->bytes()) == "other") return TestSink::echo(std::move(request));
     request.responder.allow_pipelining(0x6161);
     held.hold(std::move(request));
   });
-  sink.joining = "aa";
   const SecuredServer running(sink, SecurityProtocol::sasl_plaintext, {.loops = 1});
   TestClient client(running.port);
   ASSERT_TRUE(client.send(as_bytes(std::string(as_text(framed("aa1"))) + std::string(as_text(framed("aa2"))))));

@@ -4,7 +4,6 @@
 
 #include <utility>
 
-#include "base/threads/wakeups.h"
 
 namespace cordwood::storage {
 
@@ -47,7 +46,6 @@ void GroupCommit::make_ready(PartitionLog* log) {
 }
 
 void GroupCommit::work() {
-  set_wakeups(Wakeups::preempt);
   MutexLock lock(mu_);
   while (true) {
     ++idle_;

@@ -1,4 +1,4 @@
-#include "base/threads/wakeups.h"
+#include "compat/base/wakeups.h"
 
 #include <sched.h>
 #include <unistd.h>

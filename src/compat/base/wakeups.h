@@ -13,7 +13,7 @@ enum class Wakeups : std::uint8_t {
 };
 
 // Does nothing on the main thread, if the process or this thread was given another policy (as with chrt), or if the
-// kernel rejects the change. A new thread inherits the setting, so one that an event loop may start resets it first.
+// kernel rejects the change. A new thread inherits the setting. Cordwood itself changes no thread's policy.
 void set_wakeups(Wakeups wakeups);
 
 }  // namespace cordwood

@@ -1,4 +1,4 @@
-#include "net/scheduling/loop_load.h"
+#include "compat/net/loop_load.h"
 
 #include <utility>
 

@@ -1,17 +1,13 @@
 // Decides from an event loop's traffic whether its wake-ups should preempt other threads.
 //
-// A loop that preempts whatever runs on its core handles each request as it arrives, which is best for latency. Under
-// heavy traffic it then pays a context switch and a write for every request. If it waits for the core instead, the
-// requests that arrive meanwhile share both. With an idle core, the choice makes no difference.
-//
-// Thread safety: one thread, the loop. Design: docs/contributing/internals/broker.md, "Scheduling".
+// Cordwood's own loops do not use it. Thread safety: one thread, the loop.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 
-#include "base/threads/wakeups.h"
 #include "base/types.h"
+#include "compat/base/wakeups.h"
 
 namespace cordwood::net {
 

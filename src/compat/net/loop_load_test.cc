@@ -1,16 +1,9 @@
-#include "net/scheduling/loop_load.h"
+#include "compat/net/loop_load.h"
 
 #include <gtest/gtest.h>
 #include <sched.h>
-#include <sys/epoll.h>
-#include <sys/eventfd.h>
 
-#include <array>
 #include <future>
-#include <thread>
-
-#include "base/io_pool.h"
-#include "net/event_loop.h"
 
 namespace cordwood::net::loop_load_test {
 namespace {
@@ -79,35 +72,6 @@ TEST_F(WakeupsTest, APolicyThatTheOperatorChoseIsKept) {
   EXPECT_EQ(policy_after(SCHED_IDLE, Wakeups::preempt), SCHED_IDLE);
   ASSERT_EQ(::sched_setscheduler(0, SCHED_BATCH, &no_priority_), 0);
   EXPECT_EQ(policy_after(SCHED_BATCH, Wakeups::preempt), SCHED_BATCH);
-}
-
-// Two descriptors are always ready, and each event takes 50 us. The loop stops after 30 ms.
-TEST_F(WakeupsTest, ABusyLoopChangesItsOwnPolicyOnly) {
-  struct Traffic final : EventLoop::Handler {
-    void on_events(std::uint32_t /*events*/) override {
-      policies.push_back(::sched_getscheduler(0));
-      if (policies.size() % 20 == 0) clock.advance(DurationMs{1});
-      if (policies.size() != 600) return;
-      pool.post(nullptr, [this] { pool_policy.set_value(::sched_getscheduler(0)); });
-      loop->stop();
-    }
-    ManualClock clock;
-    std::unique_ptr<EventLoop> loop = EventLoop::open(clock).value();
-    std::promise<int> pool_policy;
-    IoPool pool{*loop, 1};
-    std::vector<int> policies;
-  } traffic;
-  const std::array ready{UniqueFd(::eventfd(1, EFD_CLOEXEC)), UniqueFd(::eventfd(1, EFD_CLOEXEC))};
-  for (const UniqueFd& fd : ready) ASSERT_TRUE(traffic.loop->watch(fd.get(), EPOLLIN, traffic));
-  int policy_after_run = -1;
-  std::thread([&] {
-    traffic.loop->run();
-    policy_after_run = ::sched_getscheduler(0);
-  }).join();
-  EXPECT_EQ(traffic.policies.front(), SCHED_OTHER);
-  EXPECT_EQ(traffic.policies.back(), SCHED_BATCH);
-  EXPECT_EQ(traffic.pool_policy.get_future().get(), SCHED_OTHER);
-  EXPECT_EQ(policy_after_run, SCHED_OTHER);
 }
 
 }  // namespace
