@@ -16,9 +16,6 @@ constexpr int kOffsetDeltaBytes = 3;
 // From the start of a record to the end of its key length. One bounds check covers all of these fields.
 constexpr std::size_t kMaxRecordPrefix = kLengthBytes + 1 + kTimestampDeltaBytes + kOffsetDeltaBytes + kLengthBytes;
 
-// Fewer records are parsed faster than their layout is learned.
-constexpr std::size_t kMinRunRecords = 16;
-
 // The result for a varint that is too long. As a length it is beyond any buffer, and no offset delta equals it.
 constexpr std::size_t kLongVarint = std::size_t{1} << 40;
 
@@ -128,53 +125,6 @@ struct SkimmedRecord {
   return {static_cast<std::size_t>(position - plain.data()), shape.timestamp_delta};
 }
 
-// Selects the first `count` bytes of a big-endian word. `count` must be at least 1.
-template <class Word>
-constexpr Word mask_of_first(std::size_t count) {
-  return static_cast<Word>(~Word{0} << 8 * (sizeof(Word) - count));
-}
-
-// `bytes` starts with a valid record of `size` bytes, which has the offset delta `index`. Returns how many of the next
-// `max_count` records differ from it only in their contents and in offset deltas that count up. They are valid too.
-// Comparing them is several times faster than parsing them, because no load depends on the previous one.
-[[gnu::noinline]] std::size_t count_records_like_first(BytesView bytes, std::size_t size, std::size_t index,
-                                                       std::size_t max_count) {
-  if (bytes.size() < 2 * size || bytes[size] != bytes[0]) return 0;  // The next record has another length.
-  ByteReader first(bytes.first(size));
-  first.varint();   // length
-  first.i8();       // attributes
-  first.varlong();  // timestamp delta
-  const std::size_t offset_delta_at = first.position();
-  first.varint();
-  const std::int32_t key_size = first.varint();
-  const std::size_t prefix_size = first.position();
-  first.skip(std::max(key_size, 0));
-  const std::size_t value_length_at = first.position();
-  const std::int32_t value_size = first.varint();
-  const std::size_t value_length_size = first.position() - value_length_at;
-  first.skip(std::max(value_size, 0));
-  if (!first.ok() || first.remaining() != 1) return 0;  // It has headers.
-  if (prefix_size > sizeof(std::uint64_t) || value_length_size > sizeof(std::uint32_t)) return 0;
-  if (value_length_at + sizeof(std::uint32_t) > size) return 0;
-
-  const auto prefix_mask = mask_of_first<std::uint64_t>(prefix_size);
-  const auto value_length_mask = mask_of_first<std::uint32_t>(value_length_size);
-  std::uint64_t prefix = load_be<std::uint64_t>(bytes, 0) & prefix_mask;
-  const std::uint32_t value_length = load_be<std::uint32_t>(bytes, value_length_at) & value_length_mask;
-  // The first byte of the offset delta grows by 2 with each record, and carries after every 64th.
-  const std::uint64_t step = std::uint64_t{2} << 8 * (sizeof(prefix) - 1 - offset_delta_at);
-  max_count = std::min({max_count, 63 - index % 64, bytes.size() / size - 1});
-  for (std::size_t count = 0; count < max_count; ++count) {
-    const BytesView record = bytes.subspan((count + 1) * size, size);
-    prefix += step;
-    if ((load_be<std::uint64_t>(record, 0) & prefix_mask) != prefix ||
-        (load_be<std::uint32_t>(record, value_length_at) & value_length_mask) != value_length ||
-        record.back() != std::byte{0}) [[unlikely]]
-      return count;
-  }
-  return max_count;
-}
-
 // Sums and differences of three such numbers do not wrap.
 constexpr bool is_far_from_overflow(std::int64_t value) {
   constexpr std::int64_t kBound = std::int64_t{1} << 61;
@@ -190,31 +140,15 @@ std::optional<TimestampMs> skim_records(const BatchHeader& header, BytesView pla
   std::int64_t min_delta = INT64_MAX;
   std::int64_t max_delta = INT64_MIN;
   std::size_t at = 0;
-  std::size_t index = 0;
-  const auto accept_next = [&]() __attribute__((always_inline)) {
+  for (std::size_t index = 0; index < count; ++index) {
     SkimmedRecord record = skim_record(plain, at, index, limits);
     if (record.end == 0) [[unlikely]] {
       record = read_unusual_record(plain, at, index, limits);
-      if (record.end == 0) return false;
+      if (record.end == 0) return std::nullopt;
     }
     at = record.end;
-    ++index;
     min_delta = std::min(min_delta, record.timestamp_delta);
     max_delta = std::max(max_delta, record.timestamp_delta);
-    return true;
-  };
-  // Looks for runs of like records until that fails twice in a row. A single failure may be a new timestamp.
-  for (int failures = 0; failures < 2 && count - index >= kMinRunRecords;) {
-    const std::size_t start = at;
-    if (!accept_next()) return std::nullopt;
-    const std::size_t size = at - start;
-    const std::size_t run = count_records_like_first(plain.subspan(start), size, index - 1, count - index);
-    at += run * size;
-    index += run;
-    failures = run == 0 ? failures + 1 : 0;
-  }
-  while (index < count) {
-    if (!accept_next()) return std::nullopt;
   }
   if (at != plain.size()) return std::nullopt;
 

@@ -129,85 +129,19 @@ TEST(RecordSkim, AgreesWithThePlainWalkOnGeneratedAndMutatedRecords) {
   EXPECT_GT(rejected_mutants, 3000);
 }
 
-struct Layout {
-  std::int32_t key_size = -1;
-  std::int32_t value_size = 3;
-  std::int64_t timestamp_delta = 0;
-  bool has_header = false;
-};
-
-// All contents are zeros, so a misplaced field is likely to parse. The timestamp changes after 40 records.
-ByteVector records_of_one_layout(const Layout& layout, std::int32_t count) {
-  ByteWriter all;
-  for (std::int32_t index = 0; index < count; ++index) {
-    ByteWriter body;
-    body.u8(0);
-    body.varlong(layout.timestamp_delta + (index < 40 ? 0 : 1));
-    body.varint(index);
-    for (const std::int32_t size : {layout.key_size, layout.value_size}) {
-      body.varint(size);
-      body.bytes(ByteVector(static_cast<std::size_t>(std::max(size, 0))));
-    }
-    body.varint(layout.has_header ? 1 : 0);
-    if (layout.has_header) body.i16(0);  // an empty key and an empty value
-    all.varint(static_cast<std::int32_t>(body.view().size()));
-    all.bytes(body.view());
-  }
-  ByteVector records = all.take();
-  records.shrink_to_fit();
-  return records;
-}
-
-class RecordsOfOneLayout : public testing::TestWithParam<Layout> {
- protected:
-  RecordsOfOneLayout() { header_.base_timestamp = rules_.now = kSomeTime; }
-
-  BatchHeader header_;
-  ValidationRules rules_;
-};
-
-TEST_P(RecordsOfOneLayout, AreAcceptedOnlyWithTheRightCount) {
-  for (const std::int32_t count : {15, 16, 17, 63, 64, 65, 128, 129, 8300}) {
-    const ByteVector records = records_of_one_layout(GetParam(), count);
-    const TimestampMs latest{kSomeTime.value + GetParam().timestamp_delta + (count > 40 ? 1 : 0)};
-    for (const std::int32_t claimed : {count - 1, count, count + 1, count + 100}) {
-      header_.record_count = claimed;
-      EXPECT_EQ(skim_records(header_, records, rules_), claimed == count ? std::optional(latest) : std::nullopt)
-          << claimed << " of " << count;
-    }
-  }
-}
-
-TEST_P(RecordsOfOneLayout, AgreeWithThePlainWalkAfterAnyBitIsFlipped) {
-  header_.record_count = 90;
-  rules_.compacted = GetParam().key_size >= 0;
-  ByteVector records = records_of_one_layout(GetParam(), header_.record_count);
-  for (std::size_t bit = 0; bit < 8 * records.size(); ++bit) {
-    const auto flip = static_cast<std::byte>(1 << bit % 8);
-    records[bit / 8] ^= flip;
-    ASSERT_EQ(skim_records(header_, records, rules_), check_plainly(header_, records, rules_)) << "bit " << bit;
-    records[bit / 8] ^= flip;
-  }
-}
-
-INSTANTIATE_TEST_SUITE_P(RecordSkim, RecordsOfOneLayout,
-                         testing::Values(Layout{}, Layout{.value_size = -1}, Layout{.value_size = 2},
-                                         Layout{.key_size = 4, .timestamp_delta = 100}, Layout{.value_size = 64},
-                                         Layout{.timestamp_delta = 2'000'000}, Layout{.has_header = true}));
-
-// After 63 comes the two-byte varint for 64, not the next value of one byte.
-TEST(RecordSkim, RejectsAnOffsetDeltaThatOverflowsItsByte) {
-  ByteWriter plain;
-  for (int index = 0; index < 65; ++index) {
-    for (const int byte : {18, 0, 0, 2 * index, 1, 6, 0, 0, 0, 0}) plain.u8(static_cast<std::uint8_t>(byte));
-  }
+// The offset deltas of these counts take one, two and three bytes.
+TEST(RecordSkim, AcceptsOnlyTheRightCount) {
   BatchHeader header;
   ValidationRules rules;
   header.base_timestamp = rules.now = kSomeTime;
-  header.record_count = 64;
-  EXPECT_EQ(skim_records(header, plain.view().first(640), rules), kSomeTime);
-  header.record_count = 65;
-  EXPECT_EQ(skim_records(header, plain.view(), rules), std::nullopt);
+  rules.timestamp_type = TimestampType::log_append_time;
+  for (const std::int32_t count : {64, 65, 8300}) {
+    const ByteVector records = RecordGenerator(1).records(count);
+    for (const std::int32_t claimed : {count - 1, count, count + 1}) {
+      header.record_count = claimed;
+      EXPECT_EQ(skim_records(header, records, rules).has_value(), claimed == count) << claimed << " of " << count;
+    }
+  }
 }
 
 TEST(RecordSkim, NeverAcceptsATimestampThatThePlainCheckRejects) {
