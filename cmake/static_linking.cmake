@@ -5,7 +5,7 @@
 # static archives come first on the link line, and --as-needed then drops the shared libraries because nothing is left to resolve.
 function(cordwood_link_statically program)
   target_link_options(${program} PRIVATE -static-libstdc++ -static-libgcc LINKER:--as-needed)
-  foreach(name z zstd lz4 snappy boost_json boost_container)
+  foreach(name z deflate zstd lz4 snappy boost_json boost_container)
     find_library(CORDWOOD_ARCHIVE_${name} NAMES lib${name}.a)
     mark_as_advanced(CORDWOOD_ARCHIVE_${name})
     if(CORDWOOD_ARCHIVE_${name})

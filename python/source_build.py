@@ -33,6 +33,7 @@ HEADERS = {
     "fmt/format.h": "libfmt-dev",
     "jansson.h": "libjansson-dev",
     "jemalloc/jemalloc.h": "libjemalloc-dev",
+    "libdeflate.h": "libdeflate-dev",
     "lz4frame.h": "liblz4-dev",
     "openssl/evp.h": "libssl-dev",
     "re2/re2.h": "libre2-dev",

@@ -1,1 +1,1 @@
-cordwood_library(record DEPS cordwood_base z zstd lz4 snappy)
+cordwood_library(record DEPS cordwood_base z deflate zstd lz4 snappy)

@@ -1,8 +1,10 @@
 // One RFC 1952 member with the ten-byte header that Java 17 writes. Readers take members that follow one another, and
-// stop at the first bytes that are no member, as Java does. zlib does the deflating; header and trailer are done here,
-// because zlib is stricter about the former and slower at the checksum of the latter.
+// stop at the first bytes that are no member, as Java does. Header and trailer are done here, because zlib is stricter
+// about the former and slower at the checksum of the latter. libdeflate inflates the usual batch, which is one valid
+// member of moderate size. zlib inflates all others, words every error, and does the deflating.
 #include <zlib.h>
 
+#include <algorithm>
 #include <array>
 #include <memory>
 
@@ -11,6 +13,7 @@
 #include "record/codecs.h"
 #include "record/little_endian.h"
 #include "record/stream/stream_codecs.h"
+#include "record/strict_inflate.h"
 
 namespace cordwood::record {
 namespace {
@@ -193,6 +196,29 @@ class GzipReader {
   std::uint32_t size_ = 0;
 };
 
+// Inflates `compressed` if it is exactly one valid member. Otherwise it returns false, and `output` is as it was.
+bool try_read_whole_member(BytesView compressed, CodecOutput& output) {
+  constexpr std::size_t kMinDeflatedBytes = 512;  // zlib is as fast for less
+  constexpr std::size_t kMaxPlainBytes = 4 * MiB;
+  // The trailer's size is only a claim, so it must not take much more memory than the request itself.
+  constexpr std::size_t kMaxRatio = 32;
+  const Result<std::size_t> header_size = member_header_size(compressed);
+  if (!header_size || compressed.size() < *header_size + kMinDeflatedBytes + kTrailerSize) return false;
+  const BytesView deflated = compressed.first(compressed.size() - kTrailerSize).subspan(*header_size);
+  const BytesView trailer = compressed.last(kTrailerSize);
+  const std::size_t size = load_le32(trailer, 4);
+  if (size == 0 || size > std::min({kMaxPlainBytes, kMaxRatio * deflated.size(), output.left()})) return false;
+
+  const MutableBytesView plain = output.room(size).first(size);
+  if (try_inflate(deflated, plain) && crc32_ieee(plain) == load_le32(trailer, 0)) {
+    output.advance(size);
+    return true;
+  }
+  // Give the room back. The size of zlib's steps decides how many records precede an error, and so the error code.
+  output.finish();
+  return false;
+}
+
 void append_member_header(ByteVector& out) {
   BytesView header = std::as_bytes(std::span(kMemberHeader));
   out.insert(out.end(), header.begin(), header.end());
@@ -226,6 +252,7 @@ StreamEncoder make_gzip_encoder(int level) {
 }
 
 Result<void> codec_detail::read_gzip(BytesView compressed, CodecOutput& output) {
+  if (try_read_whole_member(compressed, output)) return {};
   thread_local std::unique_ptr<Inflater> inflater;
   if (!inflater) inflater = std::make_unique<Inflater>();
   GzipReader reader(*inflater, compressed);

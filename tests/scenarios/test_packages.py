@@ -98,8 +98,8 @@ def test_debug_symbols_are_found_beside_the_binary(tarball):
 def test_notices_name_the_code_in_the_binary(tarball):
     notices = (tarball / "THIRD-PARTY-NOTICES.txt").read_text()
     contents = notices.partition("=====")[0]
-    libraries = ("boost", "cjose", "fmt", "jansson", "lz4", "re2", "snappy", "ssl", "stdc++", "xxhash", "zlib", "zstd")
-    for name in (*libraries, "Apache-2.0"):
+    libraries = ("boost", "cjose", "fmt", "jansson", "re2", "ssl", "stdc++", "xxhash")
+    for name in (*libraries, "libdeflate", "lz4", "snappy", "zlib", "zstd", "Apache-2.0"):
         assert name in contents
     assert "gtest" not in contents and "Boost Software License" in notices
     has_page = "CORDWOOD_PAGE:BOOL=ON" in (RELEASE_TREE / "CMakeCache.txt").read_text()
@@ -161,7 +161,7 @@ def test_dev_package_has_the_library_and_its_dependencies(packages):
     # The archives need the version of Boost with which they were compiled.
     (boost,) = re.findall(r"libboost([\d.]+)-dev", " ".join(depends))
     assert {f"libboost-json{boost}-dev", "libfmt-dev", "libssl-dev", "libzstd-dev"} <= depends
-    assert {"libcjose-dev", "libjansson-dev"} <= depends
+    assert {"libcjose-dev", "libdeflate-dev", "libjansson-dev"} <= depends
     assert not {"libgtest-dev", "libjemalloc-dev"} & depends
 
 

@@ -53,7 +53,7 @@ declare -A evidence=(
   [libboost-dev]=boost/beast.hpp [libboost-json-dev]=boost/json.hpp [libzstd-dev]=zstd.h [liblz4-dev]=lz4.h
   [libsnappy-dev]=snappy.h [zlib1g-dev]=zlib.h [libfmt-dev]=fmt/format.h [libjemalloc-dev]=jemalloc/jemalloc.h
   [libre2-dev]=re2/re2.h [libssl-dev]=openssl/ssl.h [libxxhash-dev]=xxhash.h [libcjose-dev]=cjose/cjose.h
-  [libjansson-dev]=jansson.h [libgtest-dev]=gtest/gtest.h [libgmock-dev]=gmock/gmock.h
+  [libjansson-dev]=jansson.h [libdeflate-dev]=libdeflate.h [libgtest-dev]=gtest/gtest.h [libgmock-dev]=gmock/gmock.h
   [libbenchmark-dev]=benchmark/benchmark.h [ninja-build]=ninja [pkgconf]=pkg-config [clang-19]=clang++-19
   [libclang-rt-19-dev]=clang++-19 [llvm-19]=llvm-symbolizer-19 [python3-clang-19]=clang++-19 [binutils]=objcopy
   [iproute2]=ip [procps]=pgrep [ca-certificates]=openssl [netcat-traditional]=nc [g++-aarch64-linux-gnu]=aarch64-linux-gnu-g++
