@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "io/staged_file.h"
+
 namespace cordwood::io {
 
 Path join(std::string_view directory, std::string_view name) {
@@ -44,19 +46,8 @@ Result<ByteVector> read_file(FileSystem& fs, const Path& path, ByteCount at_most
 }
 
 Result<void> write_file_atomically(FileSystem& fs, const Path& path, BytesView bytes, Fsync fsync) {
-  Path temporary = path + ".tmp";
-  const auto write = [&]() -> Result<void> {
-    std::shared_ptr<File> file = TRY(fs.open(temporary, OpenMode::truncate));
-    TRY(file->write_at({0}, bytes));
-    if (fsync == Fsync::yes) TRY(file->sync());
-    return file->close();
-  };
-  if (Result<void> written = write(); !written) {
-    // What is there of it would take up the room that is missing.
-    if (written.error().code == Errc::no_space) fs.remove_file(temporary).has_value();
-    return written;
-  }
-  TRY(fs.rename(temporary, path));
+  TRY(stage_file(fs, path, bytes, fsync));
+  TRY(fs.rename(staged_path(path), path));
   if (fsync == Fsync::yes) TRY(fs.sync_directory(Path(parent_of(path))));
   return {};
 }

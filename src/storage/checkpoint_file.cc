@@ -124,13 +124,17 @@ Result<std::vector<EpochEntry>> read_epoch_checkpoint(io::FileSystem& fs, const 
   return entries;
 }
 
-Result<void> write_epoch_checkpoint(io::FileSystem& fs, const io::Path& path, const std::vector<EpochEntry>& entries,
-                                    io::Fsync fsync) {
+std::string encode_epoch_checkpoint(const std::vector<EpochEntry>& entries) {
   std::string text = fmt::format("{}\n{}\n", kCheckpointVersion, entries.size());
   for (const EpochEntry& entry : entries) {
     fmt::format_to(std::back_inserter(text), "{} {}\n", entry.epoch, entry.start_offset);
   }
-  return io::write_file_atomically(fs, path, as_bytes(text), fsync);
+  return text;
+}
+
+Result<void> write_epoch_checkpoint(io::FileSystem& fs, const io::Path& path, const std::vector<EpochEntry>& entries,
+                                    io::Fsync fsync) {
+  return io::write_file_atomically(fs, path, as_bytes(encode_epoch_checkpoint(entries)), fsync);
 }
 
 }  // namespace cordwood::storage

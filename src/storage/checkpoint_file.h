@@ -14,6 +14,7 @@
 #pragma once
 
 #include <map>
+#include <string>
 #include <vector>
 
 #include "base/result.h"
@@ -42,6 +43,7 @@ struct EpochEntry {
 };
 
 Result<std::vector<EpochEntry>> read_epoch_checkpoint(io::FileSystem& fs, const io::Path& path);
+std::string encode_epoch_checkpoint(const std::vector<EpochEntry>& entries);
 Result<void> write_epoch_checkpoint(io::FileSystem& fs, const io::Path& path, const std::vector<EpochEntry>& entries,
                                     io::Fsync fsync = io::Fsync::yes);
 

@@ -270,6 +270,10 @@ Offset PartitionLog::recovery_point_to_checkpoint() const {
 
 // --- life cycle ---
 
+Result<void> PartitionLog::begin_close() {
+  return impl_->flusher.begin_close();
+}
+
 Result<void> PartitionLog::close_cleanly() {
   return impl_->flusher.close_cleanly();
 }

@@ -327,6 +327,9 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // Closing entry, trim, flush, producer snapshot: the broker's clean stop. The log takes no appends afterwards.
   // Errors: io; no_space: all records are synced, but the log must not be marked as stopped cleanly.
   Result<void> close_cleanly();
+  // Optional first half of close_cleanly(): writes the files, and syncs none. A caller with many logs calls it for all
+  // of them first. Errors: io, closed; no_space, after which close_cleanly() tries again.
+  Result<void> begin_close();
   // Drops handles without flushing: the directory failed.
   void close_abruptly();
   // Whether its disk is nearly full: set by LogManager, and by an append that found no room. Leaders refuse records

@@ -24,6 +24,17 @@
 #include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
+namespace {
+
+// Many logs get more threads, unless descriptors are scarce: each thread opens files beside the open segments.
+int shutdown_threads(const LogManagerOptions& options, std::size_t logs) {
+  constexpr std::size_t kMaxThreads = 64;
+  if (!options.uses_threads) return 1;
+  const std::size_t wanted = std::min(logs, options.max_open_segments) / 8;
+  return static_cast<int>(std::clamp<std::size_t>(wanted, kShutdownSyncThreads, kMaxThreads));
+}
+
+}  // namespace
 
 // Each part holds references only to parts that are declared before it.
 //
@@ -304,8 +315,9 @@ Result<void> LogManager::shut_down(std::int64_t broker_epoch) {
   if (!impl.registry.begin_shutdown()) return {};
   impl.deleter.delete_pending_files();
   return impl.provisioner.shut_down([&] {
+    const int threads = shutdown_threads(impl.options, impl.registry.entries().size());
     Result<void> closed = close_logs_cleanly(impl.env, *impl.directories, impl.registry, impl.pending, impl.checkpoints,
-                                             broker_epoch, impl.options.uses_threads ? kShutdownSyncThreads : 1);
+                                             broker_epoch, threads);
     impl.registry.close_all();
     impl.directories->unlock_and_delete_lock_files();
     return closed;

@@ -9,6 +9,7 @@
 
 #include "base/mutex.h"
 #include "base/parallel.h"
+#include "storage/full_disk.h"
 
 namespace cordwood::storage {
 namespace {
@@ -63,8 +64,10 @@ void save_log_starts(std::size_t directory, CheckpointWriter& checkpoints, Shutd
                                                     written.error().message())});
 }
 
-void close_registered_log(const LogEnvironment& env, const RegisteredLog& entry, ShutdownErrors& errors) {
-  const Result<void> closed = entry.log->close_cleanly();
+// `begun` is the result of begin_close(). A log that only found the disk full must still sync its records.
+void finish_close(const LogEnvironment& env, const RegisteredLog& entry, const Result<void>& begun,
+                  ShutdownErrors& errors) {
+  const Result<void> closed = found_room(begun).has_value() ? entry.log->close_cleanly() : begun;
   if (closed) return;
   if (const Result<bool> exists = env.fs->exists(entry.log->directory()); exists && !*exists) {
     // The shutdown has not failed. But if the partition directory is put back, its log must be recovered.
@@ -88,11 +91,15 @@ Result<void> close_logs_cleanly(const LogEnvironment& env, const LogDirectories&
   for (std::size_t i = 0; i < directories.size(); ++i) {
     if (!directories.is_offline(i)) save_log_starts(i, checkpoints, errors);
   }
+  // All logs write before any log syncs. Their files share blocks of inodes and commits of the journal, which are then
+  // written once for many files.
+  std::vector<Result<void>> begun(logs.size());
   parallel_for(logs.size(), threads, [&](std::size_t i) {
     // A directory that is not fully loaded gets no clean-shutdown file. A failed roll only costs recovery time.
     if (!pending.is_fully_loaded(logs[i].directory)) roll_if_recovered(*logs[i].log).has_value();
-    close_registered_log(env, logs[i], errors);
+    begun[i] = logs[i].log->begin_close();
   });
+  parallel_for(logs.size(), threads, [&](std::size_t i) { finish_close(env, logs[i], begun[i], errors); });
   for (std::size_t i = 0; i < directories.size(); ++i) {
     if (directories.is_offline(i)) continue;
     Result<void> written = checkpoints.write(i, CheckpointFiles::all);

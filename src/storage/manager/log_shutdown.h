@@ -13,8 +13,8 @@
 
 namespace cordwood::storage {
 
-// More than one per core, because these threads wait and the file system's journal commits their writes together.
-// Closing 2,000 new logs on ext4 took 10.4 s with 2 threads, and 2.2 s with 8 or with 32.
+// More than one per core, because these threads wait, and the kernel serves concurrent fsyncs with one commit of the
+// journal and one flush of the disk's cache.
 inline constexpr int kShutdownSyncThreads = 16;
 
 // Closes every log cleanly, writes the checkpoints, and then writes .kafka_cleanshutdown into each online directory

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "io/staged_file.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::storage {
@@ -68,18 +69,34 @@ Result<void> LogEpochs::clear() {
   return cache_.clear();
 }
 
-Result<void> LogEpochs::save(io::FileSystem& fs, const io::Path& directory) {
-  std::vector<EpochEntry> unwritten;
-  std::uint64_t version = 0;
-  {
-    MutexLock lock(mu_);
-    if (!cache_.is_unwritten()) return {};
-    unwritten = cache_.entries();
-    version = cache_.version();
-  }
-  TRY(write_epoch_checkpoint(fs, io::join(directory, kLeaderEpochCheckpoint), unwritten));
+bool LogEpochs::is_saved() const {
   MutexLock lock(mu_);
-  cache_.mark_written(version);
+  return !cache_.is_unwritten();
+}
+
+std::optional<LogEpochs::Unsaved> LogEpochs::unsaved() const {
+  MutexLock lock(mu_);
+  if (!cache_.is_unwritten()) return std::nullopt;
+  return Unsaved{encode_epoch_checkpoint(cache_.entries()), cache_.version()};
+}
+
+Result<void> LogEpochs::stage(io::FileSystem& fs, const io::Path& directory) {
+  staged_version_.reset();
+  const std::optional<Unsaved> epochs = unsaved();
+  if (!epochs) return {};
+  TRY(io::stage_file(fs, io::join(directory, kLeaderEpochCheckpoint), as_bytes(epochs->text), io::Fsync::no));
+  staged_version_ = epochs->version;
+  return {};
+}
+
+Result<void> LogEpochs::save(io::FileSystem& fs, const io::Path& directory) {
+  const std::optional<Unsaved> epochs = unsaved();
+  if (!epochs) return {};
+  const io::Path path = io::join(directory, kLeaderEpochCheckpoint);
+  const bool is_staged = std::exchange(staged_version_, std::nullopt) == epochs->version;
+  TRY(is_staged ? io::commit_staged_file(fs, path) : io::write_file_atomically(fs, path, as_bytes(epochs->text)));
+  MutexLock lock(mu_);
+  cache_.mark_written(epochs->version);
   return {};
 }
 

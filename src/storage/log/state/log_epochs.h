@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "storage/leader_epoch_cache.h"
@@ -34,14 +35,26 @@ class LogEpochs {
   Result<void> truncate_from_end(Offset end) REQUIRES(kAppendLock);
   Result<void> clear() REQUIRES(kAppendLock);
 
-  // Writes leader-epoch-checkpoint in `directory`, durably, if it is out of date. Errors: io, no_space.
+  // Whether leader-epoch-checkpoint is up to date.
+  bool is_saved() const;
+  // Writes that file in `directory` if it is out of date, and then syncs the file and the directory.
+  // Errors: io, no_space.
   Result<void> save(io::FileSystem& fs, const io::Path& directory) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
+  // Does the writing of the next save() in advance, without any sync. Errors: io, no_space.
+  Result<void> stage(io::FileSystem& fs, const io::Path& directory) REQUIRES(kFilesLock);
 
  private:
+  struct Unsaved {
+    std::string text;
+    std::uint64_t version = 0;
+  };
+  std::optional<Unsaved> unsaved() const;
+
   mutable Mutex mu_;
   LeaderEpochCache cache_ GUARDED_BY(mu_);
   // The arguments of the last assign(), if nothing was removed since. Appends in the same epoch then skip `mu_`.
   std::optional<EpochEntry> last_assigned_ GUARDED_BY(kAppendLock);
+  std::optional<std::uint64_t> staged_version_ GUARDED_BY(kFilesLock);
 };
 
 }  // namespace cordwood::storage

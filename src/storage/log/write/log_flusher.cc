@@ -72,6 +72,7 @@ LogFlusher::Plan LogFlusher::make_plan(Offset end) {
 Result<EpochsSaved> LogFlusher::sync(const Plan& plan, FlushScope scope) {
   io::FileSystem& fs = context_.fs();
   const io::Path& directory = context_.directory();
+  const bool had_unsaved_epochs = !ledger_.epochs().is_saved();
   // On a full disk the records are made durable all the same, and they contain their epochs. Only the recovery point
   // must wait, so that a restart reads those batches.
   const bool epochs_saved = TRY(found_room(ledger_.epochs().save(fs, directory)));
@@ -90,44 +91,53 @@ Result<EpochsSaved> LogFlusher::sync(const Plan& plan, FlushScope scope) {
     TRY(records_only ? segment->sync_records() : segment->sync());
     if (segment->has_lost_index()) context_.listeners().request_repair();
   }
-  if (plan.files.file_names || !small_files.empty()) TRY(fs.sync_directory(directory));
+  // Saving the epochs has synced the directory, and all files of the plan had their names by then.
+  const bool are_names_synced = had_unsaved_epochs && epochs_saved;
+  if (!are_names_synced && (plan.files.file_names || !small_files.empty())) TRY(fs.sync_directory(directory));
   if (plan.files.directory_name) TRY(fs.sync_directory(io::Path(io::parent_of(directory))));
   return epochs_saved ? EpochsSaved::yes : EpochsSaved::no;
 }
 
-Result<void> LogFlusher::close_cleanly() {
+Result<void> LogFlusher::write_closing_files() {
+  TRY(missing_files_.check_active_file());
+  if (!context_.is_metadata_log()) TRY(roller_.close_active_segment());
+  // On a full disk, the flush tries again and deals with the outcome.
+  TRY(found_room(ledger_.epochs().stage(context_.fs(), context_.directory())));
+  // Every start reads the whole metadata log. Any other log must not count as clean without its snapshot, or Kafka
+  // would forget its producers. A crash can leave this snapshot torn or ahead of the records, but after an unclean
+  // shutdown neither Kafka nor Cordwood trusts the snapshot at the log end.
+  const ProducerState& producers = ledger_.producers();
+  ProducerSnapshots& snapshots = ledger_.snapshots();
+  const bool is_taken = TRY(context_.is_metadata_log() ? snapshots.take_if_there_is_room(producers, io::Fsync::no)
+                                                       : snapshots.take(producers, io::Fsync::no));
+  if (is_taken) durability_.add_unsynced({.snapshots = {producers.map_end_offset()}});
+  return {};
+}
+
+Result<void> LogFlusher::begin_close() {
   LogLifecycle& lifecycle = context_.lifecycle();
-  TRY(lifecycle.check_not_failed());
-  Result<void> trimmed;
-  {
-    AppendLock lock(segments_.locks(), LockHold::across_io);
-    if (lifecycle.is_closed()) return lifecycle.check_not_failed();
-    lifecycle.advance_to(LogState::closed);
-    trimmed = missing_files_.check_active_file();
-    if (trimmed && !context_.is_metadata_log()) trimmed = roller_.close_active_segment();
-  }
-  if (!trimmed && trimmed.error().code != Errc::no_space) {
-    lifecycle.fail(trimmed.error());
-    return trimmed;
-  }
+  FilesLock files_lock(segments_.locks());
+  AppendLock lock(segments_.locks(), LockHold::across_io);
+  lifecycle.advance_to(LogState::closed);
+  if (lifecycle.state() != LogState::closed || has_closing_files_) return lifecycle.check_not_failed();
+  Result<void> written = write_closing_files();
+  has_closing_files_ = written.has_value();
+  if (!written && written.error().code != Errc::no_space) lifecycle.fail(written.error());
+  return written;
+}
+
+Result<void> LogFlusher::close_cleanly() {
+  Result<void> written = begin_close();
+  if (!written && written.error().code != Errc::no_space) return written;
+  if (context_.lifecycle().state() != LogState::closed) return context_.lifecycle().check_not_failed();
   // An fsync that finds the disk full has lost records. The caller takes no_space to mean that all are durable.
   if (const Result<void> flushed = flush_and_report(segments_.end().offset, FlushScope::everything); !flushed) {
     const Error& why = flushed.error();
     return Error{why.code == Errc::no_space ? Errc::io : why.code, why.what, why.sys_errno};
   }
-  if (!trimmed) return trimmed;
-
-  AppendLock lock(segments_.locks(), LockHold::across_io);
-  // Every start reads the whole metadata log. Any other log must not count as clean without its snapshot, or Kafka
-  // would forget its producers.
-  const Result<bool> taken = context_.is_metadata_log()
-                                 ? ledger_.snapshots().take_if_there_is_room(ledger_.producers(), io::Fsync::yes)
-                                 : ledger_.snapshots().take(ledger_.producers(), io::Fsync::yes);
-  if (!taken) {
-    lifecycle.fail(taken.error());
-    return taken.error();
-  }
-  lifecycle.advance_to(LogState::closed_cleanly);
+  if (!written) return written;
+  AppendLock lock(segments_.locks());
+  context_.lifecycle().advance_to(LogState::closed_cleanly);
   return {};
 }
 

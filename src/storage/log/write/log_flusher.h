@@ -39,6 +39,7 @@ class LogFlusher {
   Result<void> flush_and_report(Offset end, FlushScope scope) EXCLUDES(kFilesLock, kAppendLock);
 
   // These implement the methods of PartitionLog with the same names.
+  Result<void> begin_close() EXCLUDES(kFilesLock, kAppendLock);
   Result<void> close_cleanly() EXCLUDES(kFilesLock, kAppendLock);
   Offset recovery_point_to_checkpoint() const;
 
@@ -50,6 +51,7 @@ class LogFlusher {
     UnsyncedFiles files;
   };
 
+  Result<void> write_closing_files() REQUIRES(kFilesLock, kAppendLock);
   Result<void> flush_once(Offset end, FlushScope scope) EXCLUDES(kFilesLock, kAppendLock);
   Plan make_plan(Offset end) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
   Result<EpochsSaved> sync(const Plan& plan, FlushScope scope) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
@@ -60,6 +62,7 @@ class LogFlusher {
   LogDurability& durability_;
   SegmentRoller& roller_;
   MissingFiles& missing_files_;
+  bool has_closing_files_ GUARDED_BY(kAppendLock) = false;
 };
 
 }  // namespace cordwood::storage
