@@ -161,8 +161,6 @@ Result<bool> Connection::wait_readable(DurationMs patience) {
 
 Result<void> Connection::set_timeout(DurationMs timeout) { return limit_waits(fd(), timeout); }
 
-void Connection::shut_down_sending() { ::shutdown(fd(), SHUT_WR); }
-
 Result<std::size_t> Connection::check_response_header(BytesView frame, std::int16_t api_key, std::int16_t version) {
   protocol::Decoder decoder(frame, protocol::response_header_form(api_key, version));
   std::int32_t correlation_id = decoder.i32();

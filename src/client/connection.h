@@ -131,8 +131,6 @@ class Connection {
   // For socket options. To wait for a response, use awaited().
   int fd() const { return stream_.fd(); }
   Awaited awaited() const { return {fd(), !read_ahead_.empty() || stream_.awaited().is_ready}; }
-  // Says that no more requests come; answers can still be received.
-  void shut_down_sending();
 
   std::int32_t last_correlation_id() const { return last_sent_; }
 

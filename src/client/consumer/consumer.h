@@ -113,7 +113,6 @@ class Consumer {
   const ConsumerMetrics& metrics() const { return metrics_; }
   // How long it has spent joining its group.
   DurationMs joining_time() const { return member_ ? member_->joining_time() : DurationMs{0}; }
-  bool has_assignment() const { return !states_.empty(); }
 
  private:
   // Fetched batches of a partition, in the frame that they came in.
