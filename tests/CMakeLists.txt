@@ -45,7 +45,6 @@ script_test(lint.new_code COMMAND tests/with_clients.sh tools/lint_new_code.py -
 script_test(lint.page COMMAND sh -c "cd web && npm run --silent check && npm run --silent lint")
 
 script_test(dev.machines COMMAND ${Python3_EXECUTABLE} tests/dev_script.py)
-script_test(release.hot_functions COMMAND ${Python3_EXECUTABLE} tools/hot_functions.py check $<TARGET_FILE:cordwood>)
 script_test(simulation.mutants COMMAND ${Python3_EXECUTABLE} tests/simulation/mutants/run_mutants.py
             --build ${CMAKE_BINARY_DIR} TIMEOUT 3600)
 

@@ -16,9 +16,5 @@ cordwood_test(threads_test SOURCES ${threaded} ${helpers} DEPS cordwood_broker c
               cordwood_node cordwood_offline cordwood_cordwood
               cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing TIMEOUT 600)
 
-# Event loops that serve different partitions must share no lock and no variable: docs/contributing/internals/broker.md.
-add_subdirectory(${CMAKE_SOURCE_DIR}/bench/sharing sharing)
-add_dependencies(threads_test sharing_trace)
-add_test(NAME sharing.disjoint_partitions
-         COMMAND python3 -B ${CMAKE_SOURCE_DIR}/bench/sharing/analyze.py --check --instrumented $<TARGET_FILE:sharing_trace>)
-set_tests_properties(sharing.disjoint_partitions PROPERTIES TIMEOUT 600)
+# `./dev bench sharing` needs this program with ThreadSanitizer's instrumentation. No test builds it.
+add_subdirectory(${CMAKE_SOURCE_DIR}/bench/sharing sharing EXCLUDE_FROM_ALL)

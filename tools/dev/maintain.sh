@@ -40,7 +40,7 @@ verb_hot_functions() {
   need_release_build; need_kafka; need_command openssl openssl; need_python_packages; need_command perf linux-perf
   build_preset bench cordwood bench/broker/all
   say "profiling the broker under load"
-  python3 tools/hot_functions.py record build/bench/cordwood
+  python3 tools/hot_functions.py build/bench/cordwood
 }
 
 verb_bench() {
