@@ -11,6 +11,8 @@
 #include <optional>
 #include <span>
 
+#include "base/types.h"
+
 namespace cordwood::record {
 namespace {
 

@@ -16,6 +16,7 @@
 
 #include "base/crc32c.h"
 #include "base/random.h"
+#include "base/types.h"
 #include "record/codec_output.h"
 #include "record/codecs.h"
 #include "record/little_endian.h"
