@@ -1,6 +1,6 @@
 // How fast does one partition take a leader's appends: validated as a produce request is, written to the page cache?
-//   append_bench <work folder> <batch file> <warm-up appends> <appends> <batches together>
-// With 0 together the batches are only written to a file, one by one: the bound of any engine that writes each by itself.
+//   append_bench <work folder> <batch file> <warm-up appends> <appends> [--write-only]
+// With --write-only the batches are only written to a file, which is the limit for any engine.
 #include "measuring.h"
 #include "record/validation.h"
 
@@ -11,14 +11,10 @@ void expect_appended(const storage::AppendResult& result) {
   if (result.fault != storage::AppendFault::none) bench::must(Result<void>(Error{Errc::io, "not appended"}));
 }
 
-// `together`: so many batches go to the log in one call, as those do that come for a partition in one turn of a loop.
-std::int64_t append(storage::PartitionLog& log, std::vector<ByteVector>& batches, std::int64_t count, std::size_t together,
-                    const SystemClock& clock) {
+std::int64_t append(storage::PartitionLog& log, std::vector<ByteVector>& batches, std::int64_t count, const SystemClock& clock) {
   record::ValidationRules rules;
   rules.topic_partition = "bench-0";
   std::int64_t bytes = 0;
-  std::vector<MutableBytesView> gathered;
-  std::vector<storage::AppendResult> results;
   for (std::int64_t i = 0; i < count; ++i) {
     ByteVector& batch = batches[static_cast<std::size_t>(i) % batches.size()];
     store_be<std::int64_t>(MutableBytesView(batch), record::kBaseOffset, 0);  // the append before has put its offset here
@@ -26,15 +22,7 @@ std::int64_t append(storage::PartitionLog& log, std::vector<ByteVector>& batches
     auto valid = record::validate_produce(batch, rules);
     if (valid.fault != record::ProduceFault::none) bench::must(Result<void>(Error{Errc::invalid, "refused"}));
     bytes += static_cast<std::int64_t>(batch.size());
-    if (together == 1) {
-      expect_appended(log.append_as_leader(valid.batch, LeaderEpoch{0}, storage::AppendOrigin::client));
-      continue;
-    }
-    gathered.push_back(valid.batch);
-    if (gathered.size() < together && i + 1 < count) continue;
-    log.append_all_as_leader(gathered, LeaderEpoch{0}, storage::AppendOrigin::client, results);
-    std::ranges::for_each(results, expect_appended);
-    gathered.clear();
+    expect_appended(log.append_as_leader(valid.batch, LeaderEpoch{0}, storage::AppendOrigin::client));
   }
   return bytes;
 }
@@ -62,15 +50,14 @@ void write_only(bench::Surroundings& around, const std::string& path, const std:
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::int64_t together = argc == 6 ? std::atoll(argv[5]) : -1;
-  if (together < 0 || together > 64) {
-    std::fprintf(stderr, "usage: append_bench <work folder> <batch file> <warm-up appends> <appends> <batches together>\n");
+  const bool is_write_only = argc == 6 && std::string_view(argv[5]) == "--write-only";
+  if (argc != 5 && !is_write_only) {
+    std::fprintf(stderr, "usage: append_bench <work folder> <batch file> <warm-up appends> <appends> [--write-only]\n");
     return 1;
   }
-  const auto at_once = static_cast<std::size_t>(together);
   bench::Surroundings around;
   auto batches = bench::read_batches(around.fs, argv[2]);
-  if (together == 0) {
+  if (is_write_only) {
     write_only(around, io::join(argv[1], "bare"), batches, std::atoll(argv[4]));
     return 0;
   }
@@ -78,14 +65,14 @@ int main(int argc, char** argv) {
   bench::must(around.fs.remove_directory_tree(folder));
   {
     auto log = bench::open_log(around, folder, storage::StopKind::clean);
-    append(*log, batches, std::atoll(argv[3]), at_once, around.clock);
+    append(*log, batches, std::atoll(argv[3]), around.clock);
     log->close_abruptly();
   }
   bench::must(around.fs.remove_directory_tree(folder));
   auto log = bench::open_log(around, folder, storage::StopKind::clean);
   std::int64_t count = std::atoll(argv[4]);
   std::int64_t bytes = 0;
-  auto took = bench::measure(around.clock, [&] { bytes = append(*log, batches, count, at_once, around.clock); });
+  auto took = bench::measure(around.clock, [&] { bytes = append(*log, batches, count, around.clock); });
   if (log->log_end_offset() < Offset{count}) bench::must(Result<void>(Error{Errc::corrupt, "records are missing"}));
   log->close_abruptly();
   bench::must(around.fs.remove_directory_tree(folder));

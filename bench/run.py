@@ -36,15 +36,12 @@ JVM = ["java", "-Xmx1G", "-Xms1G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMil
        "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-Djava.awt.headless=true"]
 ONE_CORE = ["taskset", "-c", "0"]
 
-# (name, batches in the file, records per batch, bytes per value, appends to warm up with, appends)
+# (name, batches in the file, records per batch, mean bytes per value, appends to warm up with, appends)
 SHAPES = [
-    ("16 KiB batch, 1 KiB records", 64, 16, 1010, 60_000, 60_000),
-    ("16 KiB batch, 100 B records", 64, 152, 100, 60_000, 60_000),
+    ("16 KiB batch, 1 KiB records", 64, 16, 970, 60_000, 60_000),
+    ("16 KiB batch, 100 B records", 64, 110, 100, 60_000, 60_000),
     ("one record of 100 B", 64, 1, 100, 500_000, 500_000),
 ]
-# Requests for one partition that a loop reads in one turn are written together, so many of them here. Kafka's request
-# handlers append each by itself, however they came.
-TOGETHER = 8
 
 
 def run(command):
@@ -88,14 +85,13 @@ def bench_append(folder, rounds, results):
     for name, batches, records, value, warm_up, count in SHAPES:
         file = os.path.join(folder, "batches")
         run([os.path.join(PROGRAMS, "make_batches"), file, str(batches), str(records), str(value)])
-        ours, together, bare, theirs = [], [], [], []
+        ours, bare, theirs = [], [], []
         for _ in range(rounds):
-            ours += program("append_bench", folder, file, warm_up, count, 1)
-            together += program("append_bench", folder, file, warm_up, count, TOGETHER)
-            bare += program("append_bench", folder, file, warm_up, count, 0)
+            ours += program("append_bench", folder, file, warm_up, count)
+            bare += program("append_bench", folder, file, warm_up, count, "--write-only")
             theirs += engine("append", folder, file, warm_up, count)
-        results.append({"bench": "append", "shape": name, "cordwood": ours, "together": together, "bare": bare, "kafka": theirs})
-        for side in (ours, together, bare, theirs):
+        results.append({"bench": "append", "shape": name, "cordwood": ours, "bare": bare, "kafka": theirs})
+        for side in (ours, bare, theirs):
             for row in side:
                 row["per_s"] = row["appends"] / row["wall_s"]
                 row["mb_per_s"] = row["bytes"] / row["wall_s"] / 1e6
@@ -104,8 +100,6 @@ def bench_append(folder, rounds, results):
         show("", median(ours, "mb_per_s"), median(theirs, "mb_per_s"), "MB/s", "higher")
         show("  per second of CPU", median(ours, "per_cpu_s"), median(theirs, "per_cpu_s"), "appends/s", "higher")
         show("  the bound: the write alone, no engine", median(bare, "per_s"), median(theirs, "per_s"), "appends/s", "higher")
-        show(f"  {TOGETHER} in a turn of the loop", median(together, "per_s"), median(theirs, "per_s"), "appends/s", "higher")
-        show("    per second of CPU", median(together, "per_cpu_s"), median(theirs, "per_cpu_s"), "appends/s", "higher")
 
 
 def bench_lookup(folder, rounds, results):

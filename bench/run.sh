@@ -2,6 +2,7 @@
 # Builds the benchmarks and runs them beside Apache Kafka:
 #   bench/run.sh [append|lookup|open|recover|compact|retention|find|start|flush ...] (all by default).
 #   bench/run.sh broker [STEP...] [OPTIONS]  one broker over the network, beside Kafka, kfake and a bare server
+#   bench/run.sh metadata [OPTIONS]          metadata changes as the metadata grows, and a failover
 #   bench/run.sh offline|console [OPTIONS]   the commands: tools on files; the console producer and consumer
 #   bench/run.sh inspector [OPTIONS]         the inspector: how long it takes to show much, and what it costs the broker
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
@@ -41,7 +42,7 @@ case ${1:-} in
     ninja -C build/bench bench/sharing_trace >/dev/null
     exec python3 bench/sharing/analyze.py "${@:2}"
     ;;
-  inspector | fixture | sizing)
+  inspector | fixture | sizing | metadata)
     ninja -C build/bench cordwood >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1.py" "${@:2}"
     ;;

@@ -7,11 +7,8 @@ function(broker_bench_program name)
 endfunction()
 
 broker_bench_program(broker_load DEPS cordwood_protocol cordwood_client
-                     SOURCES generator/clients.cc generator/main.cc generator/options.cc generator/pipeline.cc
-                             generator/topic.cc generator/worker.cc)
-broker_bench_program(bare_server DEPS cordwood_protocol cordwood_io cordwood_net
-                     SOURCES bare/admin.cc bare/flusher.cc bare/logs.cc bare/loop.cc bare/main.cc bare/output.cc
-                             bare/tls.cc)
-
-find_package(OpenSSL 3.0 REQUIRED COMPONENTS Crypto)
-broker_bench_program(client_limits DEPS cordwood_io cordwood_storage OpenSSL::Crypto SOURCES clients/client_limits.cc)
+                     SOURCES generator/batches.cc generator/clients.cc generator/main.cc generator/options.cc
+                             generator/pipeline.cc generator/topic.cc generator/worker.cc)
+broker_bench_program(bare_server DEPS cordwood_protocol cordwood_net
+                     SOURCES bare/admin.cc bare/logs.cc bare/loop.cc bare/main.cc bare/output.cc)
+broker_bench_program(count_batches DEPS cordwood_io SOURCES clients/count_batches.cc)

@@ -4,13 +4,13 @@ import math
 from collections.abc import Mapping, Sequence
 from html import escape
 
-from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, TITLES
+from .peers import BARE, CORDWOOD, KAFKA, KFAKE, TITLES
 from .stats import number
 
 WIDTH = 760
 CHARACTER_WIDTH = 6.8  # a generous average at the font size of 13
 # From the palette of Okabe and Ito, which colour-blind readers can tell apart.
-PEER_COLOURS = {CORDWOOD: "#d55e00", KAFKA: "#0072b2", BARE: "#8a8f98", GATHERING: "#cc79a7", KFAKE: "#009e73"}
+PEER_COLOURS = {CORDWOOD: "#d55e00", KAFKA: "#0072b2", BARE: "#8a8f98", KFAKE: "#009e73"}
 OTHER_COLOURS = ["#cc79a7", "#e69f00", "#56b4e9", "#009e73", "#0072b2", "#d55e00"]
 STYLE = """
 text { font: 13px system-ui, sans-serif; fill: #1f2328 }

@@ -1,4 +1,4 @@
-"""Three brokers of one product under an Apache Kafka controller, as one peer."""
+"""Several brokers of one product under an Apache Kafka controller, as one peer."""
 
 from pathlib import Path
 
@@ -11,30 +11,42 @@ from .peers import BROKER_SETTINGS, Peer, Settings
 
 
 class ClusterPeer(Peer):
-    """Topics have three replicas and min.insync.replicas=2. `port` and `data` are those of the first broker.
+    """By default, topics have three replicas and min.insync.replicas=2.
 
+    `port` and `data` are those of the first broker.
     The CPU time is that of the brokers. The controller is left out, because it is the same for both products.
     Cordwood's program is the one that CORDWOOD_BINARY names.
     """
 
-    def __init__(self, kind: str, folder: Path, java: list[str], settings: Settings | None = None) -> None:
+    def __init__(
+        self, kind: str, folder: Path, java: list[str], settings: Settings | None = None, brokers: int = 3
+    ) -> None:
         super().__init__(kind, folder)
         self.kind = kind
         settings = {"min.insync.replicas": "2", **BROKER_SETTINGS, **(settings or {})}
-        self.cluster = Cluster(folder, [Product(kind)] * 3, defaults={}, settings=settings)
-        for broker in self.cluster.brokers.values():
+        self.cluster = Cluster(folder, [Product(kind)] * brokers, defaults={}, settings=settings)
+        self._java = java
+        self._measured = list(self.cluster.brokers.values())
+        for broker in self._measured:
             broker.java = java
         self.port = self.cluster.brokers[1].port
         self.data = self.cluster.brokers[1].data
+
+    def count_controller(self) -> None:
+        """Adds the controller to the CPU time, and gives it the brokers' JVM options. Call it before start()."""
+        for controller in self.cluster.controllers.values():
+            controller.java = self._java
+            self._measured.append(controller)
 
     def start(self) -> None:
         self.cluster.__enter__()
 
     def __exit__(self, *_: object) -> None:
-        self.cluster.close()
+        for node in self.cluster.nodes:
+            node.kill()
 
     def cpu(self) -> CpuTime:
-        return total_cpu(broker.pid for broker in self.cluster.brokers.values())
+        return total_cpu(node.pid for node in self._measured)
 
     def create_topic(
         self, partitions: int, configs: Settings | None = None, replicas: tuple[int, ...] = (1, 2, 3)

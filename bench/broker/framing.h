@@ -7,15 +7,14 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <bit>
 #include <cerrno>
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <optional>
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "net/transport.h"
 
 namespace cordwood::bench {
 
@@ -59,20 +58,6 @@ class FrameBuffer {
     if (count == 0 || (count < 0 && errno == ECONNRESET)) return Error{Errc::closed, "the connection was closed"};
     if (count < 0) return system_error("cannot read from the connection", errno);
     end_ += static_cast<std::size_t>(count);
-    return {};
-  }
-
-  // The same through TLS. Leaves no input in the transport, where epoll would not see it.
-  Result<void> read(net::Transport& tls) {
-    do {
-      const std::size_t frame_size = size_of_next_frame();
-      if (frame_size > kMaxFrameBytes) return Error{Errc::corrupt, "received an impossible frame length"};
-      make_space(std::max(frame_size, std::bit_ceil(end_ - begin_ + 1)));
-      const net::Moved moved = tls.read({bytes_.get() + end_, capacity_ - end_});
-      if (moved.status == net::Moved::Status::would_block) break;
-      if (moved.status != net::Moved::Status::some) return Error{Errc::closed, "the connection was closed"};
-      end_ += moved.count;
-    } while (tls.has_buffered_input());
     return {};
   }
 

@@ -22,9 +22,9 @@ class Load:
     mode: Literal["produce", "fetch", "latency"]
     connections: int = 1
     threads: int = 1
-    in_flight: int = 1  # per connection; a fetch always has one
+    in_flight: int = 5  # per connection; a fetch always has one
     partitions_per_request: int = 1  # the load covers all partitions of the topic
-    record_bytes: int = 100
+    record_bytes: int = 100  # the mean size of a value
     records_per_batch: int = 1
     rate: int = 0  # requests per second over all connections, in an open loop; 0 is a closed loop
     fetch_bytes: int = 1 << 20  # per partition and fetch

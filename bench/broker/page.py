@@ -1,22 +1,27 @@
-"""Collects the tables, charts and targets of a report.
+"""Collects the tables, charts and aims of a report.
 
-A block of Markdown named NAME replaces the text between `<!-- bench:NAME -->` and `<!-- /bench:NAME -->` in
-docs/reference/performance.md or bench/details.md, whichever has these markers. Charts go into docs/pictures/. Targets
-appear on the terminal only.
+A block of Markdown named NAME replaces the text between `<!-- bench:NAME -->` and `<!-- /bench:NAME -->` in the page
+that has these markers. A block is written only if all its figures were measured, so a short run updates some tables and
+leaves the others. Charts go into docs/pictures/. Aims appear on the terminal only.
 """
 
 import os
 import re
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from . import BenchmarkError
+from .peers import CORDWOOD, TITLES
 from .results import Results
 from .stats import Spread, number
 
 Cell = str | float | Spread | None  # None is a figure that was not measured
 
 PICTURES = "<pictures>"  # stands for the path from a page to the folder of the charts
+# The comparison with a baseline marks the rows that cost more than this multiple.
+MAX_BASELINE_RATIO = 1.1
 
 
 def cell_text(cell: Cell) -> str:
@@ -25,49 +30,73 @@ def cell_text(cell: Cell) -> str:
     return number(cell) if isinstance(cell, int | float) else str(cell).replace("|", "\\|")
 
 
+def percent(share: float | None) -> Cell:
+    return None if share is None else f"{share:.0%}"
+
+
+@dataclass
+class Block:
+    paragraphs: list[str] = field(default_factory=list)
+    pictures: dict[str, str] = field(default_factory=dict)  # SVG by file name
+    rounds: set[int] = field(default_factory=set)  # how many its figures have
+    is_complete: bool = True
+
+
 class Page:
     def __init__(self, results: Results) -> None:
         self._results = results
-        self._blocks: dict[str, list[str]] = {}
+        self._blocks: dict[str, Block] = defaultdict(Block)
         self._tables: list[list[list[str]]] = []
-        self._pictures: dict[str, str] = {}
-        self._targets: list[str] = []
-
-    def text(self, block: str, markdown: str) -> None:
-        """Appends a paragraph to the block."""
-        self._blocks.setdefault(block, []).append(markdown)
+        self._aims: list[str] = []
+        self._warnings: list[str] = []
 
     def table(self, block: str, header: Sequence[str], rows: Sequence[Sequence[Cell]]) -> None:
-        """Appends a table to the block. Rows and columns without any figure are left out."""
-        rows = [row for row in rows if any(cell is not None for cell in row[1:])]
-        if not rows:
-            return
-        columns = [index for index in range(len(header)) if any(row[index] is not None for row in rows)]
-        cells = [[cell_text(row[index]) for index in columns] for row in (header, *rows)]
-        self._tables.append(cells)
-        lines = [f"| {' | '.join(row)} |" for row in cells]
-        self.text(block, "\n".join([lines[0], "|---" * len(columns) + "|", *lines[1:]]))
+        """Appends a table to the block. The terminal does not show it."""
+        cells = [cell for row in rows for cell in row]
+        lines = [f"| {' | '.join(map(cell_text, row))} |" for row in (header, *rows)]
+        self._blocks[block].paragraphs.append("\n".join([lines[0], "|---" * len(header) + "|", *lines[1:]]))
+        self._blocks[block].rounds |= {cell.rounds for cell in cells if isinstance(cell, Spread)}
+        self._blocks[block].is_complete &= None not in cells
+
+    def show(self, header: Sequence[str], rows: Sequence[Sequence[Cell]], block: str | None = None) -> None:
+        """Shows the measured rows and columns of a table on the terminal. With `block`, it also calls table()."""
+        if block:
+            self.table(block, header, rows)
+        if rows := [row for row in rows if any(cell is not None for cell in row[1:])]:
+            columns = [index for index in range(len(header)) if any(row[index] is not None for row in rows)]
+            self._tables.append([[cell_text(row[index]) for index in columns] for row in (header, *rows)])
 
     def chart(self, block: str, name: str, description: str, svg: str | None) -> None:
-        """Appends pictures/NAME.svg to the block. `svg` comes from charts.py, which returns None without data."""
+        """Appends pictures/NAME.svg to the block. `svg` is None if figures are missing."""
         if svg:
-            self._pictures[f"{name}.svg"] = svg
-            self.text(block, f"![{description}]({PICTURES}/{name}.svg)")
-
-    def target(
-        self, title: str, ratio: float | None, *, at_most: float | None = None, at_least: float | None = None
-    ) -> None:
-        goal = f"at most {at_most:g}" if at_most is not None else f"at least {at_least:g}"
-        if ratio is None:
-            verdict = "no data"
+            self._blocks[block].pictures[f"{name}.svg"] = svg
+            self._blocks[block].paragraphs.append(f"![{description}]({PICTURES}/{name}.svg)")
         else:
-            is_met = (at_most is None or ratio <= at_most) and (at_least is None or ratio >= at_least)
-            verdict = "met" if is_met else "MISSED"
-        self._targets.append(f"{verdict:8}{cell_text(ratio):>8}  {goal:14}{title}")
+            self._blocks[block].is_complete = False
+
+    def aim(
+        self, title: str, value: float | None, *, at_most: float | None = None, at_least: float | None = None
+    ) -> None:
+        if value is not None:
+            aim = f"at most {at_most:g}" if at_most is not None else f"at least {at_least:g}"
+            self._aims.append(f"{number(value):>8}  (aim: {aim})  {title}")
+
+    def warn(self, text: str) -> None:
+        self._warnings.append(text)
+
+    def compare_with_baseline(self, peer: str, title: str, costs: Mapping[str, str]) -> None:
+        """`costs` names a figure for each row, in which lower is better."""
+        rows: list[list[Cell]] = []
+        for key, cost in costs.items():
+            if ratio := self._results.paired_ratio(key, cost, CORDWOOD, peer):
+                figures = [self._results.spread(key, name, cost) for name in (CORDWOOD, peer)]
+                rows.append([key, cost, *figures, ratio, "WORSE" if ratio.median > MAX_BASELINE_RATIO else None])
+        header = ["row", "figure", TITLES[CORDWOOD], title, f"Cordwood / {title}", f"above {MAX_BASELINE_RATIO}"]
+        self.show(header, rows)
 
     def warnings(self) -> list[str]:
         """Lists the results that should not be published."""
-        found = []
+        found = list(self._warnings)
         rows = self._results.rows
         if smoke := [key for key, peers in rows.items() if any(entry["smoke"] for entry in peers.values())]:
             found.append(f"these rows come from a smoke run: {', '.join(smoke)}")
@@ -83,33 +112,45 @@ class Page:
         for cells in self._tables:
             widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
             lines += ["", *("  ".join(map(str.ljust, row, widths)).rstrip() for row in cells)]
-        if self._targets:
-            lines += ["", "Targets:", *self._targets]
+        if self._aims:
+            lines += ["", "Aims:", *self._aims]
         return "\n".join([*lines, *(f"\nWarning: {warning}" for warning in self.warnings())])
 
     def write(self, docs: Path) -> None:
-        """Changes nothing if a block has no markers. Blocks without results keep their text."""
-        manual, details = docs / "reference/performance.md", docs.resolve().parent / "bench/details.md"
+        """Changes nothing if a block has no markers."""
+        manual, root = docs / "reference/performance.md", docs.resolve().parent
         if not manual.is_file():
             raise BenchmarkError(f"{manual} does not exist; --docs names the folder that has it")
-        texts = {path: path.read_text(encoding="utf-8") for path in (manual, details) if path.is_file()}
-        missing = []
-        for block, parts in self._blocks.items():
-            begin, end = f"<!-- bench:{block} -->", f"<!-- /bench:{block} -->"
+        paths = [path for path in (manual, root / "bench/details.md", root / "README.md") if path.is_file()]
+        texts = {path: path.read_text(encoding="utf-8") for path in paths}
+        complete = {name: block for name, block in self._blocks.items() if block.is_complete}
+        for name, block in self._blocks.items():
+            begin, end = f"<!-- bench:{name} -->", f"<!-- /bench:{name} -->"
             for path, text in texts.items():
                 if found := re.search(f"{re.escape(begin)}.*?{re.escape(end)}", text, re.DOTALL):
-                    pictures = os.path.relpath((docs / "pictures").resolve(), path.resolve().parent)
-                    new = "\n\n".join([begin, *parts, end]).replace(PICTURES, pictures)
-                    texts[path] = text[: found.start()] + new + text[found.end() :]
+                    if block.is_complete:
+                        pictures = os.path.relpath((docs / "pictures").resolve(), path.resolve().parent)
+                        new = "\n\n".join([begin, *block.paragraphs, self._caption(block), end])
+                        texts[path] = text[: found.start()] + new.replace(PICTURES, pictures) + text[found.end() :]
                     break
             else:
-                missing += [begin, end]
-        if missing:
-            message = f"some results have no place; add these lines to {manual} or {details}:"
-            raise BenchmarkError("\n".join([message, *missing]))
+                raise BenchmarkError(f"a table has no place; add the lines {begin} and {end} to {manual}")
         (docs / "pictures").mkdir(exist_ok=True)
-        for name, svg in self._pictures.items():
-            (docs / "pictures" / name).write_text(svg, encoding="utf-8")
+        for block in complete.values():
+            for name, svg in block.pictures.items():
+                (docs / "pictures" / name).write_text(svg, encoding="utf-8")
         for path, text in texts.items():
             path.write_text(text, encoding="utf-8")
-        print(f"\nUpdated {' and '.join(map(str, texts))}, and {len(self._pictures)} charts in {docs / 'pictures'}")
+        print(f"\nUpdated: {', '.join(complete) or 'nothing'}")
+        if kept := [name for name in self._blocks if name not in complete]:
+            print(f"Left as they were, because figures are missing: {', '.join(kept)}")
+
+    def _caption(self, block: Block) -> str:
+        """Each block names its machine, because the blocks of a page may come from different runs."""
+        cpu = re.sub(r"\((R|TM)\)| Processor", "", self._results.machine["cpu"])
+        hardware = f"{self._results.machine['cores']} cores of an {cpu}"
+        if not block.rounds:
+            return f"*Measured on {hardware}.*"
+        low, high = min(block.rounds), max(block.rounds)
+        rounds = f"{low} to {high}" if low < high else str(low)
+        return f"*{rounds} round{'s' * (high > 1)} on {hardware}.*"

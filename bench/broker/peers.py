@@ -22,16 +22,8 @@ from .cpu import CpuTime, process_cpu
 CORDWOOD = "cordwood"
 KAFKA = "kafka"
 BARE = "bare"
-GATHERING = "gathering"
 KFAKE = "kfake"
-PGO = "pgo"  # the name of the baseline that --pgo adds
-TITLES = {
-    CORDWOOD: "Cordwood",
-    KAFKA: "Kafka 4.4.0",
-    BARE: "bare server",
-    GATHERING: "gathering bare server",
-    KFAKE: "kfake",
-}
+TITLES = {CORDWOOD: "Cordwood", KAFKA: "Kafka 4.4.0", BARE: "bare server", KFAKE: "kfake"}
 
 Settings = Mapping[str, str]
 TIMEOUT_SECONDS = 300
@@ -55,7 +47,7 @@ def kafka_jvm(heap_gib: int) -> list[str]:
 class Peer:
     """A server process. As a context manager it starts the process, and kills it at the end."""
 
-    kind = ""  # CORDWOOD, KAFKA, BARE, GATHERING or KFAKE. A baseline has the kind CORDWOOD and a name of its own.
+    kind = ""  # CORDWOOD, KAFKA, BARE or KFAKE. A baseline has the kind CORDWOOD and a name of its own.
 
     def __init__(self, name: str, folder: Path) -> None:
         folder.mkdir(parents=True, exist_ok=True)
@@ -168,6 +160,17 @@ class Cordwood(Peer):
         self.server.start(TIMEOUT_SECONDS)
 
 
+class LocalCluster(Cordwood):
+    """`cordwood --brokers 3`: the brokers and their controller in one process. `port` is the first broker's."""
+
+    def _listeners(self, settings: Settings) -> str:
+        return "PLAINTEXT://127.0.0.1:0"
+
+    def start(self) -> None:
+        command = [*self.server.command(), "--brokers", "3"]
+        self.port = int(self.server.launch(command, r"brokers at 127\.0\.0\.1:(\d+),", TIMEOUT_SECONDS)[1])
+
+
 class Kafka(Peer):
     """A combined broker and controller."""
 
@@ -198,27 +201,11 @@ class Bare(Peer):
     """The limit: see bare/main.cc. Like Cordwood, it has one thread per core."""
 
     kind = BARE
-    options: tuple[str, ...] = ()
-
-    def __init__(self, name: str, folder: Path, pem_key_store: str | None = None) -> None:
-        super().__init__(name, folder)
-        if pem_key_store:
-            self.options = ("--tls", str(self.tls_port), pem_key_store)
-
-    def log_files(self, topic: str) -> list[Path]:
-        return list(self.data.glob(f"{topic}-*.log"))
 
     def start(self) -> None:
         threads = len(os.sched_getaffinity(0))
-        command = [PROGRAMS / "bare_server", self.port, self.data, threads, *self.options]
+        command = [PROGRAMS / "bare_server", self.port, self.data, threads]
         self.server.launch(command, "ready\n", TIMEOUT_SECONDS)
-
-
-class GatheringBare(Bare):
-    """A stricter limit: like Cordwood, it writes the batches of several connections with one system call."""
-
-    kind = GATHERING
-    options = ("--gather",)
 
 
 class Kfake(Peer):

@@ -7,25 +7,23 @@ from pathlib import Path
 
 from .cpu import run_first, run_last
 from .load import Load, connected, run_load
-from .peers import BARE, CORDWOOD, GATHERING, KAFKA, KFAKE, Bare, Kfake, Peer
+from .peers import BARE, CORDWOOD, KAFKA, KFAKE, Bare, Kfake, Peer
 from .raw_report import report as report
 from .results import Figures
 from .session import Row, Session
 
 ALL = (CORDWOOD, KAFKA, BARE, KFAKE)
-# Only small batches leave room to gather those of several connections.
-SMALL_WRITERS = (*ALL, GATHERING)
 
 PARTITIONS = 10
-BATCHES_16K = Load("produce", connections=10, in_flight=5, records_per_batch=148)  # just below batch.size
+BATCHES_16K = Load("produce", connections=10, records_per_batch=110)  # about batch.size
 # The batches of Java's producer in the clients' row with 100 partitions.
-WIDE = Load("produce", in_flight=5, partitions_per_request=100, record_bytes=500, records_per_batch=31)
+WIDE = Load("produce", partitions_per_request=100, record_bytes=500, records_per_batch=29)
 ONE_RECORD = Load("produce", connections=100)
 # Receiving copies the bytes and sendfile does not, so the generator needs more threads for a fetch.
 FETCH = Load("fetch", connections=10, threads=min(10, len(os.sched_getaffinity(0))))
 # Kafka handles one request of a connection at a time. With a single producer, a slow moment would build up a queue of
 # requests that a real client would have merged into one batch.
-TAILING = Load("latency", connections=PARTITIONS, in_flight=5)
+TAILING = Load("latency", connections=PARTITIONS)
 TAILING_BESIDE_READERS = dataclasses.replace(TAILING, rate=1000)
 READERS = 4
 LATENCY_ROUNDS = 5
@@ -68,8 +66,8 @@ class RawRows:
         with peer.topic(WIDE.partitions_per_request) as topic:
             return run_load(peer, topic, dataclasses.replace(WIDE, seconds=self._seconds, megabytes=self._megabytes))
 
-    def produce_records(self, in_flight: int, peer: Peer) -> Figures:
-        load = dataclasses.replace(ONE_RECORD, in_flight=in_flight, seconds=self._seconds)
+    def produce_records(self, peer: Peer) -> Figures:
+        load = dataclasses.replace(ONE_RECORD, seconds=self._seconds)
         with peer.topic(PARTITIONS) as topic:
             return run_load(peer, topic, load)
 
@@ -132,12 +130,11 @@ class RawRows:
 def run(session: Session) -> None:
     rows = RawRows(session)
     throughput = [
+        Row("raw/produce-record", rows.produce_records, "cpu_us_per_request", ALL),
         Row("raw/produce-16k", rows.produce_batches, "cpu_s_per_gb", ALL),
         Row("raw/produce-wide", rows.produce_wide, "cpu_s_per_gb", ALL),
-        Row("raw/produce-pipelined", functools.partial(rows.produce_records, 5), "cpu_us_per_request", SMALL_WRITERS),
-        Row("raw/produce-single", functools.partial(rows.produce_records, 1), "cpu_us_per_request", SMALL_WRITERS),
         Row("raw/fetch", rows.fetch, "cpu_s_per_gb", ALL),
-        Row("raw/flush", rows.flush, "cpu_us_per_request", SMALL_WRITERS),
+        Row("raw/flush", rows.flush, "cpu_us_per_request", (CORDWOOD, KAFKA, KFAKE)),
     ]
     latency = [
         Row("raw/latency", rows.latency, "p50_us", ALL),
@@ -145,8 +142,8 @@ def run(session: Session) -> None:
         Row("raw/latency-cold", functools.partial(rows.latency_beside_readers, True), "p99_us", ALL),
     ]
     selected = [row.key for row in latency if session.selects(row.key)]
-    stand_in = [Row(key, rows.busy_latency, "cpu_us_per_request") for key in selected[:1]]
-    session.warm_up("raw", throughput + stand_in)
+    busy = [Row(key, rows.busy_latency, "cpu_us_per_request") for key in selected[:1]]
+    session.warm_up("raw", throughput + busy)
     for row in throughput:
         session.compare(row)
     for row in latency:

@@ -2,7 +2,7 @@
 
     {"machine": {"cpu": ..., "cores": ...},
      "rows": {ROW: {PEER: {"run": START_TIME, "smoke": false, "rounds": [{FIGURE: NUMBER}]}}},
-     "warm_ups": {SUITE: {"peer": PEER, "seconds": 64, "settled": true, "curves": {ROW: [[SECOND, COST]]}}}}
+     "warm_ups": {SUITE: {"peer": PEER, "seconds": 64, "settled": true}}}
 
 A run replaces the entries of the rows and peers that it measures, and keeps the others.
 """
@@ -54,10 +54,13 @@ class Results:
     def record(self, row: str, peer: str, rounds: list[Figures], run: str = "", smoke: bool = False) -> None:
         self.rows.setdefault(row, {})[peer] = {"run": run, "smoke": smoke, "rounds": rounds}
 
+    def rounds(self, row: str, peer: str) -> list[Figures]:
+        rounds: list[Figures] = self.rows.get(row, {}).get(peer, {}).get("rounds", [])
+        return rounds
+
     def spread(self, row: str, peer: str, figure: str) -> Spread | None:
         """Returns None if the figure was not measured."""
-        rounds = self.rows.get(row, {}).get(peer, {}).get("rounds", [])
-        values = [figures[figure] for figures in rounds if figure in figures]
+        values = [figures[figure] for figures in self.rounds(row, peer) if figure in figures]
         return Spread.of(values) if values else None
 
     def median(self, row: str, peer: str, figure: str) -> float | None:
@@ -67,6 +70,14 @@ class Results:
     def ratio(self, row: str, figure: str, peer: str, other: str) -> float | None:
         """Returns the median of `peer` divided by that of `other`, or None if one is missing."""
         return divide(self.median(row, peer, figure), self.median(row, other, figure))
+
+    def paired_ratio(self, row: str, figure: str, peer: str, other: str) -> Spread | None:
+        """Like ratio(), but round by round, which cancels a drift of the machine's speed. Both must be from one run."""
+        entries = self.rows.get(row, {})
+        if peer not in entries or other not in entries or entries[peer]["run"] != entries[other]["run"]:
+            return None
+        pairs = zip(self.rounds(row, peer), self.rounds(row, other), strict=True)
+        return Spread.of([ours[figure] / theirs[figure] for ours, theirs in pairs])
 
 
 def divide(dividend: float | None, divisor: float | None) -> float | None:

@@ -16,6 +16,7 @@ import contextlib
 import datetime
 import fnmatch
 import functools
+import os
 import resource
 import tempfile
 import time
@@ -26,25 +27,14 @@ from pathlib import Path
 import security_keys
 from warm_memory import warm_memory
 
-from .peers import (
-    BARE,
-    CORDWOOD,
-    GATHERING,
-    KAFKA,
-    KFAKE,
-    PGO,
-    Bare,
-    Cordwood,
-    GatheringBare,
-    Kafka,
-    Kfake,
-    Peer,
-    Settings,
-)
+from .clusters import ClusterPeer
+from .peers import BARE, CORDWOOD, KAFKA, KAFKA_SETTINGS, KFAKE, Bare, Cordwood, Kafka, Kfake, Peer, Settings, kafka_jvm
 from .results import Figures, Results, describe_machine
 from .stats import Spread, has_stopped_improving, number
 
 WARM_MEMORY_GIB = 6
+CLUSTER_HEAP_GIB = 1
+KAFKA_CLUSTER_SETTINGS = {**KAFKA_SETTINGS, "replica.socket.receive.buffer.bytes": "-1"}
 # A warm-up that has not settled ends after this multiple of its minimum time.
 MAX_WARM_UP_FACTOR = 2
 
@@ -72,11 +62,9 @@ class Session(contextlib.ExitStack):
         self.heap_gib = 1 if self.smoke else max(1, min(6, self.results.machine["memory_gib"] // 4))
         options.folder.mkdir(parents=True, exist_ok=True)
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory(prefix="broker-", dir=options.folder)))
-        self.programs = {CORDWOOD: options.cordwood}  # the builds of Cordwood, by peer name
-        self.programs |= {f"baseline-{n}": program for n, program in enumerate(options.baseline, 1)}
-        if options.pgo:
-            self.programs[PGO] = options.pgo
-        self.has_measured = False
+        self.programs = {CORDWOOD: options.cordwood.resolve()}  # the builds of Cordwood, by peer name
+        self.programs |= {f"baseline-{n}": program.resolve() for n, program in enumerate(options.baseline, 1)}
+        self.costs: dict[str, str] = {}  # the main figure of each row that this run has measured
         self._shared: dict[str, Peer] = {}
         self._warm_memory = self.enter_context(contextlib.ExitStack())
         self._is_memory_warm = False
@@ -104,19 +92,29 @@ class Session(contextlib.ExitStack):
                 names += list(self.programs)[1:]
         return names
 
+    def new_folder(self, name: str) -> Path:
+        return Path(tempfile.mkdtemp(prefix=f"{name}-", dir=self.folder))
+
     def new_peer(self, name: str, settings: Settings | None = None) -> Peer:
         """Returns a peer with an empty directory, for a row that cannot share one. Start it with `with`."""
-        folder = Path(tempfile.mkdtemp(prefix=f"{name}-", dir=self.folder))
+        folder = self.new_folder(name)
         if name in self.programs:
-            return Cordwood(name, folder, self.programs[name].resolve(), settings or {})
+            return Cordwood(name, folder, self.programs[name], settings or {})
         if name == KAFKA:
             return Kafka(name, folder, self.heap_gib, settings or {})
-        if name == BARE:
-            return Bare(name, folder, (settings or {}).get("ssl.keystore.location"))
-        return {GATHERING: GatheringBare, KFAKE: Kfake}[name](name, folder)
+        return Bare(name, folder) if name == BARE else Kfake(name, folder)
+
+    def new_cluster(self, name: str, settings: Settings | None = None, brokers: int = 3) -> ClusterPeer:
+        """Like new_peer(), for brokers under a Kafka controller. Start it before the next call."""
+        os.environ["CORDWOOD_BINARY"] = str(self.programs.get(name, self.programs[CORDWOOD]))
+        kind, own_settings = (KAFKA, KAFKA_CLUSTER_SETTINGS) if name == KAFKA else (CORDWOOD, {})
+        java = kafka_jvm(CLUSTER_HEAP_GIB)
+        cluster = ClusterPeer(kind, self.new_folder(name), java, {**own_settings, **(settings or {})}, brokers)
+        cluster.name = name
+        return cluster
 
     def peer(self, name: str) -> Peer:
-        """Returns the running peer that all suites share. Cordwood, Kafka and the bare server also serve TLS."""
+        """Returns the running peer that all suites share. Cordwood and Kafka also serve TLS."""
         if name not in self._shared:
             self._shared[name] = self.enter_context(self.new_peer(name, self._key_store))
             self._is_memory_warm &= name != KAFKA
@@ -147,17 +145,16 @@ class Session(contextlib.ExitStack):
             return
         self.keep_memory_warm()
         began = time.monotonic()
-        curves: dict[str, list[tuple[float, float]]] = {key: [] for key in turns}
+        curves: dict[str, list[float]] = {key: [] for key in turns}
         seconds, settled = 0.0, False
         while seconds < min_seconds * (1 if settled else MAX_WARM_UP_FACTOR):
             for key, turn in turns.items():
-                cost = turn()
-                seconds = round(time.monotonic() - began, 1)
-                curves[key].append((seconds, cost))
-            settled = has_stopped_improving([[cost for _, cost in curve] for curve in curves.values()])
-            costs = " ".join(number(curve[-1][1]) for curve in curves.values())
+                curves[key].append(turn())
+            seconds = round(time.monotonic() - began, 1)
+            settled = has_stopped_improving(list(curves.values()))
+            costs = " ".join(number(curve[-1]) for curve in curves.values())
             print(f"warming Kafka for {suite}, {seconds:.0f} s: {costs}", flush=True)
-        self.results.warm_ups[suite] = {"peer": KAFKA, "seconds": seconds, "settled": settled, "curves": curves}
+        self.results.warm_ups[suite] = {"peer": KAFKA, "seconds": seconds, "settled": settled}
         self.results.save()
 
     def compare(self, row: Row, rounds: int = 7) -> None:
@@ -177,7 +174,7 @@ class Session(contextlib.ExitStack):
         """
         if not turns:
             return
-        self.has_measured = True
+        self.costs[key] = cost
         self.keep_memory_warm()
         began = time.monotonic()
         measured: dict[str, list[Figures]] = {name: [] for name in turns}

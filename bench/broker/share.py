@@ -21,7 +21,6 @@ from .session import Session
 COST = "cpu_us_per_record"
 ROUNDS = 5
 PARTITIONS = 6
-TARGET_RATIO_TO_KAFKA = 4
 # With the default of five seconds, the members of each round would wait that long for their assignment.
 SETTINGS = {"group.share.heartbeat.interval.ms": "500", "group.share.min.heartbeat.interval.ms": "500"}
 
@@ -117,13 +116,7 @@ def report(results: Results, page: Page) -> None:
     peers = (CORDWOOD, KAFKA)
     rows: list[list[Cell]] = []
     for workload in WORKLOADS:
-        if workload.key not in results.rows:
-            continue
         ratio = results.ratio(workload.key, COST, KAFKA, CORDWOOD)
         costs = [results.spread(workload.key, peer, COST) for peer in peers]
-        sizes = [results.median(workload.key, peer, "records_per_fetch") for peer in peers]
-        rows.append([workload.title, *costs, ratio, *sizes])
-        page.target(f"{workload.title}: work relative to Kafka", ratio, at_least=TARGET_RATIO_TO_KAFKA)
-    names = [TITLES[peer] for peer in peers]
-    per_fetch = [f"records per fetch, {name}" for name in names]
-    page.table("share", ["broker CPU us per record", *names, "times better", *per_fetch], rows)
+        rows.append([workload.title, *costs, ratio])
+    page.show(["broker CPU us per record", *(TITLES[peer] for peer in peers), "times better"], rows, "share")

@@ -25,10 +25,11 @@ class Spread:
     median: float
     low: float
     high: float
+    rounds: int
 
     @staticmethod
     def of(values: Sequence[float]) -> "Spread":
-        return Spread(statistics.median(values), min(values), max(values))
+        return Spread(statistics.median(values), min(values), max(values), len(values))
 
     def __str__(self) -> str:
         if self.low == self.high:

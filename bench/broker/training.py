@@ -4,13 +4,9 @@ The compiler optimizes a path according to how often it runs here. An instrument
 clean stop.
 """
 
-import os
-
-from .clients import CLUSTER_HEAP_GIB
 from .clients.rounds import Rounds
 from .clients.workloads import REPLICATED, SINGLE_NODE
-from .clusters import ClusterPeer
-from .peers import CORDWOOD, kafka_jvm
+from .peers import CORDWOOD
 from .raw import RawRows
 from .session import Session
 
@@ -27,9 +23,7 @@ def run(session: Session) -> None:
 def train_single_node(session: Session, rounds: Rounds) -> None:
     peer = session.peer(CORDWOOD)
     raw = RawRows(session)
-    for in_flight in (1, 5):
-        raw.produce_records(in_flight, peer)
-    for load in (raw.produce_batches, raw.fetch, raw.flush, raw.latency, raw.busy_latency):
+    for load in (raw.produce_records, raw.produce_batches, raw.fetch, raw.flush, raw.latency, raw.busy_latency):
         load(peer)
     for workload in SINGLE_NODE:
         rounds.measure(workload, peer, scale=PACED_SCALE if workload.is_paced else 1)
@@ -38,8 +32,7 @@ def train_single_node(session: Session, rounds: Rounds) -> None:
 
 
 def train_cluster(session: Session, rounds: Rounds) -> None:
-    os.environ["CORDWOOD_BINARY"] = str(session.options.cordwood)
-    peer = ClusterPeer(CORDWOOD, session.folder / "cluster", kafka_jvm(CLUSTER_HEAP_GIB))
+    peer = session.new_cluster(CORDWOOD)
     with peer:
         rounds.measure(REPLICATED, peer)
         for broker in peer.cluster.brokers.values():

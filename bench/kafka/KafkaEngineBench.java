@@ -6,7 +6,7 @@
 //   KafkaEngineBench open   <folder of log directories> <rounds>
 //   KafkaEngineBench recover <log directory> <rounds>
 //
-// Prints one JSON object a line, with the keys of the C++ programs. A batch file is a sequence of batches of one size, as
+// Prints one JSON object a line, with the keys of the C++ programs. A batch file is a sequence of batches, as
 // make_batches writes it; the log directories are ones that Cordwood wrote.
 import java.io.File;
 import java.lang.management.ManagementFactory;

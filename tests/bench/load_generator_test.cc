@@ -1,8 +1,10 @@
-// The load generator must not flatter a broker: it counts latency from the schedule, and fails on a wrong response.
+// The load generator must not flatter a broker: it sends what real clients send, counts latency from the schedule, and
+// fails on a wrong response.
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <set>
 #include <thread>
 
 #include "../../bench/broker/generator/worker.h"
@@ -74,15 +76,15 @@ void acknowledge_all(net::UniqueFd socket) {
 
 Result<Tally> produce_to_mock(const Options& options, std::int64_t start_ns) {
   const Topic topic = one_partition();
-  const std::vector<PartitionGroup> groups = TRY(make_groups(options, topic));
+  const auto batches = prepare_batches(options);
   int sockets[2];
   if (::socketpair(AF_UNIX, SOCK_STREAM, 0, sockets) != 0) return system_error("socketpair", errno);
   (void)::fcntl(sockets[0], F_SETFL, O_NONBLOCK);
   const std::jthread broker(acknowledge_all, net::UniqueFd(sockets[1]));
   const std::atomic<bool> stop = false;
   Worker worker(options, stop);
-  worker.add(0, net::UniqueFd(sockets[0]), std::make_unique<Producer>(topic, std::vector{groups.data()}),
-             groups[0].produced.bytes);
+  worker.add(0, net::UniqueFd(sockets[0]),
+             std::make_unique<Producer>(ProducerIdentity{}, batches, topic, groups_of(0, options, topic)));
   TRY(worker.run(start_ns));
   return worker.tally();
 }
@@ -98,7 +100,7 @@ TEST(LoadSchedule, SpacesRequestsEvenlyOverTheConnectionsWithoutDrift) {
 TEST(LoadWorker, AnOpenLoopSendsEveryLateRequestAndCountsItsWait) {
   // The whole second of load was due 10 to 9 seconds ago, and only one request fits into the pipeline.
   const std::int64_t start_ns = SystemClock().monotonic().value - 10 * kOneSecondNs;
-  const auto tally = produce_to_mock({.rate = 100, .seconds = 1}, start_ns);
+  const auto tally = produce_to_mock({.in_flight = 1, .rate = 100, .seconds = 1}, start_ns);
   ASSERT_EQ(error_of(tally), "no error");
   EXPECT_EQ(tally->requests, 100);
   EXPECT_GE(tally->latency.percentile_us(0.01), 9e6);
@@ -109,8 +111,9 @@ TEST(LoadWorker, AClosedLoopSendsRequestsThatAreLargerThanTheSocketBuffer) {
   const auto tally =
       produce_to_mock({.in_flight = 3, .record_bytes = 500'000, .megabytes = 4}, SystemClock().monotonic().value);
   ASSERT_EQ(error_of(tally), "no error");
-  EXPECT_EQ(tally->requests, 8);
-  EXPECT_EQ(tally->counts.records, 8);
+  // The last request crosses the limit, and its value has at most 750,000 bytes.
+  EXPECT_THAT(tally->counts.bytes, testing::AllOf(testing::Ge(4'000'000), testing::Lt(4'751'000)));
+  EXPECT_EQ(tally->counts.records, tally->requests);
 }
 
 TEST(LoadHistogram, PercentilesAreAtMostHalfAPercentHigh) {
@@ -124,10 +127,43 @@ TEST(LoadHistogram, PercentilesAreAtMostHalfAPercentHigh) {
   }
 }
 
-TEST(LoadProducer, RejectsErrorsRepeatedOffsetsAndShortResponses) {
+TEST(LoadProducer, SendsValidIdempotentBatchesWithASequenceForEachPartition) {
+  const Options options{.partitions_per_request = 2, .records_per_batch = 30};
+  const Topic topic{.id = {1, 2}, .end_offsets = {0, 0, 0}};
+  const auto batches = prepare_batches(options);
+  Producer producer({.id = 1LL << 40, .epoch = 3}, batches, topic, groups_of(0, options, topic));
+  std::vector<std::int32_t> next_sequences(3);
+  std::set<std::size_t> sizes;
+  for (std::int64_t sequence = 0; sequence < 10; ++sequence) {
+    ByteWriter body;
+    std::int64_t bytes = producer.write_request(sequence, body);
+    protocol::ProduceRequest request;
+    protocol::Decoder decoder(body.view(), protocol::Form::flexible);
+    decode(request, decoder, kProduceVersion);
+    ASSERT_TRUE(decoder.ok() && decoder.remaining() == 0);
+    EXPECT_EQ(request.acks, -1);
+    for (const auto& partition : request.topic_data.at(0).partition_data) {
+      const record::BatchView batch = record::BatchView::parse(partition.records->bytes).value();
+      std::int32_t& next_sequence = next_sequences.at(static_cast<std::size_t>(partition.index));
+      EXPECT_TRUE(batch.crc_is_valid());
+      EXPECT_EQ(batch.header().producer_id, 1LL << 40);
+      EXPECT_EQ(batch.header().producer_epoch, 3);
+      EXPECT_EQ(batch.header().base_sequence, next_sequence);
+      next_sequence += batch.record_count();
+      sizes.insert(batch.bytes().size());
+      bytes -= std::ssize(batch.bytes());
+    }
+    EXPECT_EQ(bytes, 0);
+  }
+  EXPECT_THAT(next_sequences, testing::ElementsAre(150, 150, 150));
+  EXPECT_GT(sizes.size(), 5U);
+}
+
+TEST(LoadProducer, RejectsErrorsDuplicatesAndShortResponses) {
   const Topic topic = one_partition();
-  const auto groups = make_groups({.records_per_batch = 2}, topic).value();
-  Producer producer(topic, {groups.data()});
+  const Options options{.records_per_batch = 2};
+  const auto batches = prepare_batches(options);
+  Producer producer({}, batches, topic, groups_of(0, options, topic));
   EXPECT_EQ(producer.check(0, produce_response(5))->records, 2);
   EXPECT_THAT(error_of(producer.check(1, produce_response(6))), HasSubstr("offset 6 was assigned before"));
   EXPECT_THAT(error_of(producer.check(1, produce_response(-1, ErrorCode::CORRUPT_MESSAGE))),
@@ -140,8 +176,7 @@ TEST(LoadProducer, RejectsErrorsRepeatedOffsetsAndShortResponses) {
 TEST(LoadConsumer, RejectsErrorsGapsCorruptionAndEmptyResponses) {
   const Topic topic = one_partition();
   const Options options{.mode = Mode::fetch};
-  const auto groups = make_groups(options, topic).value();
-  Consumer consumer(options, topic, {groups.data()});
+  Consumer consumer(options, topic, groups_of(0, options, topic));
   EXPECT_EQ(consumer.check(0, fetch_response(batch_at(0)))->records, 1);
   EXPECT_THAT(error_of(consumer.check(1, fetch_response(batch_at(2)))), HasSubstr("expected offset 1, got 2"));
   EXPECT_THAT(error_of(consumer.check(1, fetch_response({}))), HasSubstr("no records"));
@@ -157,6 +192,7 @@ TEST(LoadOptions, ErrorsNameTheOption) {
   EXPECT_EQ(error_for({"produce", "--port=1", "--topic=a", "--seconds=0.5"}), "no error");
   EXPECT_THAT(error_for({"produce", "--topic=a"}), HasSubstr("--port=N is missing"));
   EXPECT_THAT(error_for({"produce", "--topic=a", "--connections=0"}), HasSubstr("--connections needs a number"));
+  EXPECT_THAT(error_for({"produce", "--topic=a", "--in-flight=6"}), HasSubstr("from 1 to 5"));
   EXPECT_THAT(error_for({"produce", "--topic=a", "--seconds=nan"}), HasSubstr("--seconds needs a number"));
   EXPECT_THAT(error_for({"produce", "--topic=a", "--size=1"}), HasSubstr("unknown option '--size=1'"));
   EXPECT_THAT(error_for({"latency", "--port=1", "--topic=a"}), HasSubstr("needs a --rate"));

@@ -1,4 +1,4 @@
-"""The statistics, turns and report of `./dev bench broker`. No test here measures anything."""
+"""The statistics, turns and report of `./dev bench broker` and `metadata`. No test here checks a measured figure."""
 
 import argparse
 import json
@@ -8,15 +8,17 @@ import sys
 from pathlib import Path
 from xml.etree import ElementTree
 
+import harness
 import pytest
 
 BENCH = Path(__file__).resolve().parents[2] / "bench"
 sys.path.append(str(BENCH))
 from broker.cpu import CpuTime, cpu_by_process, cpu_used_since  # noqa: E402
+from broker.metadata_rows import failover, growth  # noqa: E402
 from broker.page import Page  # noqa: E402
 from broker.results import Results  # noqa: E402
 
-from broker import BenchmarkError, charts, clients, pgo_report, raw_report, session, stats  # noqa: E402
+from broker import BenchmarkError, charts, clients, raw_report, scaling, session, share, stats  # noqa: E402
 
 SVG = "{http://www.w3.org/2000/svg}"
 
@@ -34,7 +36,6 @@ def new_session(tmp_path, monkeypatch):
             "warm_up": 60,
             "rows": ["*"],
             "baseline": [],
-            "pgo": None,
         }
         options |= {"peers": ["cordwood", "kafka"], "cordwood": Path("cordwood")}
         options |= {"folder": tmp_path, "results": tmp_path / "results.json"}
@@ -43,15 +44,35 @@ def new_session(tmp_path, monkeypatch):
     return make
 
 
-def markers(*blocks):
-    return "".join(f"<!-- bench:{block} -->\nold\n<!-- /bench:{block} -->\n" for block in blocks)
+PAGES = ["docs/reference/performance.md", "bench/details.md", "README.md"]
 
 
-def produce_results(path):
-    results = Results(path)
-    for peer, costs in {"cordwood": [3, 2, 9], "kafka": [12], "bare": [2]}.items():
+@pytest.fixture
+def results(tmp_path):
+    results = Results(tmp_path / "results.json")
+    results.machine = {"cpu": "Intel(R) Xeon(R) Processor", "cores": 2}
+    for peer, costs in {"cordwood": [3, 2, 9], "kafka": [12] * 3, "bare": [2] * 3}.items():
         results.record("raw/produce-16k", peer, [{"cpu_s_per_gb": cost} for cost in costs])
     return results
+
+
+@pytest.fixture
+def docs(tmp_path):
+    for name in PAGES:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text((BENCH.parent / name).read_text())
+    return tmp_path / "docs"
+
+
+def pages_of(docs):
+    return [(docs.parent / name).read_text() for name in PAGES]
+
+
+def report_all(results):
+    page = Page(results)
+    for suite in (raw_report, scaling, clients, share, growth, failover):
+        suite.report(results, page)
+    return page
 
 
 def test_figures_have_three_significant_digits():
@@ -100,7 +121,7 @@ def test_a_warm_up_lasts_a_minute_and_then_while_it_helps(new_session, monkeypat
         patch.setattr(session.time, "monotonic", lambda: clock[0])
         one.warm_up_turns("raw", {"raw/a": turn})
     stored = Results(one.results.path).warm_ups["raw"]
-    assert (stored["seconds"], stored["settled"], len(stored["curves"]["raw/a"])) == (seconds, settled, seconds // 5)
+    assert (stored["seconds"], stored["settled"]) == (seconds, settled)
 
 
 def test_peers_alternate_and_a_partial_run_keeps_other_results(new_session):
@@ -125,99 +146,73 @@ def test_options_select_rows_and_peers(new_session):
         assert one.names(["cordwood", "kafka", "bare"]) == ["baseline-1", "kafka"]
 
 
-def manual_in(docs):
-    (docs / "reference").mkdir(exist_ok=True)
-    return docs / "reference/performance.md"
+def test_a_table_is_written_only_when_it_has_all_its_figures(results, docs):
+    before = pages_of(docs)
+    page = report_all(results)
+    page.write(docs)
+    assert pages_of(docs) == before
+    assert "1.50  (aim: at most 1.25)  CPU seconds per GB in 16 KB batches" in page.terminal_text()
+
+    for peer, cost in {"cordwood": 10, "kafka": 35, "bare": 8}.items():
+        results.record("raw/produce-record", peer, [{"cpu_us_per_request": cost}] * 3)
+    report_all(results).write(docs)
+    manual, *others = pages_of(docs)
+    assert (
+        "10 connections | 3.00 (2.00 to 9.00) | 12.0 | 4.00 | 2.00 |\n\n*3 rounds on 2 cores of an Intel Xeon.*"
+        in manual
+    )
+    assert manual.split("bench:raw-produce")[::2] == before[0].split("bench:raw-produce")[::2]
+    assert others == before[1:] and "aim" not in manual
+    report_all(results).write(docs)
+    assert pages_of(docs)[0] == manual
 
 
-def test_the_report_replaces_its_blocks_and_prints_the_targets(tmp_path):
-    results = produce_results(tmp_path / "results.json")
-    manual = manual_in(tmp_path)
-    manual.write_text(f"before\n{markers('raw', 'other-servers', 'limit', 'unmeasured')}after\n")
+def test_the_readme_and_the_chart_get_the_clients_with_their_defaults(results, docs):
+    for workload in (*clients.tables.HEADLINE, clients.workloads.GZIP):
+        for peer, costs in {"cordwood": [9, 10, 11], "kafka": [70] * 3}.items():
+            results.record(workload.key, peer, [{"cpu_us_per_record": c, "kernel_us_per_record": 5} for c in costs])
+    page = report_all(results)
+    page.write(docs)
+    manual, _, readme = pages_of(docs)
+    assert "| Java producer | 10.0 (9.00 to 11.0) | 70.0 | 7.00 |\n" in manual
+    assert "| Java producer | 10.0 | 70.0 | 7.00 |\n" in readme
+    assert "(../pictures/broker-clients.svg)" in manual
+    assert "7.00\u00d7" in (docs / "pictures/broker-clients.svg").read_text()
+    assert "gzip | 10.0" not in manual and "gzip" not in readme
+    assert "7.00  (aim: at least 2.5)  Java producer, gzip" in page.terminal_text()
+
+
+def test_a_missing_marker_changes_nothing(results, docs):
+    before = pages_of(docs)
     page = Page(results)
-    raw_report.report(results, page)
-    page.write(tmp_path)
-    text = manual.read_text()
-    assert "5 in flight | 3.00 (2.00 to 9.00) | 12.0 | 4.00 |\n" in text and "5 in flight | 2.00 |\n" in text
-    assert text.startswith("before\n") and text.endswith(f"{markers('unmeasured')}after\n")
-    assert text.count("old") == 1 and "MISSED" not in text and "kfake" not in text
-    assert "4.00\u00d7" in (tmp_path / "pictures/broker-against-kafka.svg").read_text()
-    assert "MISSED      1.50  at most 1.25  produce 16 KB batches" in page.terminal_text()
-    page.write(tmp_path)
-    assert manual.read_text() == text
+    page.table("share", ["", "Cordwood"], [["row", 1]])
+    page.table("unknown", ["", "Cordwood"], [["row", 1]])
+    with pytest.raises(BenchmarkError, match="<!-- bench:unknown -->"):
+        page.write(docs)
+    assert pages_of(docs) == before
 
 
-@pytest.mark.parametrize(
-    ("row", "bare_cost", "verdict", "limit"),
-    [
-        ("gzip", 2, "MISSED      1.50", "the bare server"),
-        ("tls-produce", 10, "met         1.20", "the bare server"),
-        ("tls-consume", None, "met         1.09", "the kernel's share"),
-    ],
-)
-def test_a_client_row_has_one_limit(tmp_path, row, bare_cost, verdict, limit):
-    results = Results(tmp_path / "results.json")
-    others = {"kernel_us_per_record": 5, "codec_or_cipher_us_per_record": 6}
-    results.record(f"clients/{row}", "cordwood", [{"cpu_us_per_record": 12, **others}])
-    if bare_cost:
-        results.record(f"clients/{row}", "bare", [{"cpu_us_per_record": bare_cost, **others}])
+def test_a_baseline_is_compared_round_by_round_within_one_run(results):
+    for row, run, costs in (("a", "", [2, 1, 6]), ("b", "", [3, 2, 9]), ("c", "earlier", [1, 1, 1])):
+        results.record(row, "cordwood", [{"cost": cost} for cost in (3, 2, 9)])
+        results.record(row, "baseline-1", [{"cost": cost} for cost in costs], run)
     page = Page(results)
-    clients.report(results, page)
-    (line,) = [line for line in page.terminal_text().splitlines() if "cost relative to" in line]
-    assert line.startswith(verdict) and line.endswith(limit)
+    page.compare_with_baseline("baseline-1", "old", dict.fromkeys("abc", "cost"))
+    _, worse, equal = page.terminal_text().split("\n\n")[0].strip().splitlines()
+    assert worse.endswith("1.50 (1.50 to 2.00)  WORSE") and equal.endswith("1.00")
 
 
-def test_the_profile_guided_build_has_a_table_of_its_own(tmp_path):
-    results = produce_results(tmp_path / "results.json")
-    results.record("raw/produce-16k", "pgo", [{"cpu_s_per_gb": 2.4}])
-    for peer, cost in {"cordwood": 10, "pgo": 9, "kafka": 18, "bare": 2}.items():
-        results.record("clients/zstd", peer, [{"cpu_us_per_record": cost, "codec_or_cipher_us_per_record": 4}])
-    results.record("clients/gzip", "cordwood", [{"cpu_us_per_record": 1}])
-    manual = manual_in(tmp_path)
-    manual.write_text(markers("raw", "other-servers", "limit", "pgo"))
-    page = Page(results)
-    pgo_report.report(results, page)
-    raw_report.report(results, page)
-    page.write(tmp_path)
-    text = manual.read_text()
-    assert "| produce 16 KB batches | 2.40 | 0.800 | 5.00 | 1.20 |\n" in text
-    assert "| Java producer, zstd | 9.00 | 0.900 | 2.00 | 1.50 |\n" in text
-    assert "5 in flight | 3.00 (2.00 to 9.00) | 12.0 | 4.00 |\n" in text
-    assert "gzip" not in text
+def test_the_metadata_rows_run_on_a_small_broker(tmp_path):
+    command = [sys.executable, "-B", BENCH / "metadata.py", "--smoke", "--peers", "cordwood"]
+    command += ["--rows", "create-*,alter-topic,set-quota,delete-topic,cluster-topic", "--cordwood", harness.binary()]
+    command += ["--folder", tmp_path, "--results", tmp_path / "results.json"]
+    done = subprocess.run(command, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    assert done.stdout.count("(aim: at most 2)") == 6
+    assert Results(tmp_path / "results.json").median("metadata/create-acl-10x", "cordwood", "size") == 200
 
 
-def test_each_block_goes_to_the_page_that_has_its_markers(tmp_path):
-    pages = ["docs/reference/performance.md", "bench/details.md"]
-    for name in pages:
-        (tmp_path / name).parent.mkdir(parents=True)
-        (tmp_path / name).write_text((BENCH.parent / name).read_text())
-    results = produce_results(tmp_path / "results.json")
-    for peer, cost in {"cordwood": 10, "kafka": 70, "bare": 8}.items():
-        others = {"kernel_us_per_record": 5, "codec_or_cipher_us_per_record": 0, "kb_per_batch": 16}
-        results.record("clients/gzip", peer, [{"cpu_us_per_record": cost, **others}])
-    page = Page(results)
-    raw_report.report(results, page)
-    clients.report(results, page)
-    page.write(tmp_path / "docs")
-    manual, details = ((tmp_path / name).read_text() for name in pages)
-    assert "| Java producer, gzip | 10.0 | 70.0 | 7.00 |\n" in manual and "(../pictures/broker-clients.svg)" in manual
-    assert "| Java producer, gzip | 8.00 | 1.25 | 50% | 2.00 |\n" in details
-    assert "(../docs/pictures/broker-against-limit.svg)" in details
-
-
-def test_a_missing_marker_changes_nothing(tmp_path):
-    results = produce_results(tmp_path / "results.json")
-    manual_in(tmp_path).write_text(markers("raw"))
-    page = Page(results)
-    raw_report.report(results, page)
-    with pytest.raises(BenchmarkError, match="<!-- bench:limit -->"):
-        page.write(tmp_path)
-    assert manual_in(tmp_path).read_text() == markers("raw")
-    assert not (tmp_path / "pictures").exists()
-
-
-def test_the_report_warns_of_results_that_should_not_be_published(tmp_path):
-    results = produce_results(tmp_path / "results.json")
+def test_the_report_warns_of_results_that_should_not_be_published(results):
     assert Page(results).warnings() == []
     results.record("raw/produce-16k", "kafka", [{"cpu_s_per_gb": 1}], run="later", smoke=True)
     results.warm_ups["raw"] = {"settled": False}

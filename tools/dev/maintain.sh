@@ -49,6 +49,8 @@ verb_bench() {
   if [ "${1:-}" = broker ]; then
     need_command openssl openssl; need_python_packages
     build_preset bench cordwood bench/broker/all
+  elif [ "${1:-}" = metadata ]; then
+    build_preset bench cordwood
   elif [ "${1:-}" = sharing ]; then
     need_command openssl openssl; need_unit_tests; need_clang
     build_preset tsan bench/sharing_trace

@@ -2,32 +2,17 @@
 
 #include <fmt/format.h>
 
-#include "../framing.h"
 #include "protocol/header.h"
-#include "protocol/messages/api_versions.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/delete_topics.h"
-#include "protocol/messages/fetch.h"
 #include "protocol/messages/init_producer_id.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/metadata.h"
-#include "protocol/messages/produce.h"
 
 namespace cordwood::bench {
 namespace {
 
 using protocol::ErrorCode;
-
-// Lists only what the producers of Java and librdkafka need. The load generator does not send this request.
-// librdkafka writes batches of magic 2 only if Produce v3 and Fetch v4 are listed, although it uses neither.
-Result<protocol::ApiVersionsResponse> handle(Topics& /*topics*/, const protocol::ApiVersionsRequest& /*request*/) {
-  return protocol::ApiVersionsResponse{
-      .api_keys = {{protocol::ProduceRequest::kApiKey, 0, kProduceVersion},
-                   {protocol::FetchRequest::kApiKey, 0, kFetchVersion},
-                   {protocol::MetadataRequest::kApiKey, 0, protocol::MetadataRequest::kMaxVersion},
-                   {protocol::ApiVersionsRequest::kApiKey, 0, protocol::ApiVersionsRequest::kMaxVersion},
-                   {protocol::InitProducerIdRequest::kApiKey, 0, protocol::InitProducerIdRequest::kMaxVersion}}};
-}
 
 // Without producer state, all producers can have the same id.
 Result<protocol::InitProducerIdResponse> handle(Topics& /*topics*/,
@@ -38,10 +23,7 @@ Result<protocol::InitProducerIdResponse> handle(Topics& /*topics*/,
 Result<protocol::CreateTopicsResponse> handle(Topics& topics, const protocol::CreateTopicsRequest& request) {
   protocol::CreateTopicsResponse response;
   for (const auto& topic : request.topics) {
-    const bool is_flushed = std::ranges::any_of(
-        topic.configs, [](const auto& config) { return config.name == "flush.messages" && config.value == "1"; });
-    const Result<void> created =
-        topics.create(topic.name, topic.num_partitions, is_flushed ? Durability::disk : Durability::page_cache);
+    const Result<void> created = topics.create(topic.name, topic.num_partitions);
     if (!created && created.error().code != Errc::exists) return created.error();
     response.topics.push_back(
         {.name = topic.name, .error_code = created ? ErrorCode::NONE : ErrorCode::TOPIC_ALREADY_EXISTS});
@@ -58,9 +40,8 @@ Result<protocol::DeleteTopicsResponse> handle(Topics& topics, const protocol::De
   return response;
 }
 
-Result<protocol::MetadataResponse> handle(Topics& topics, const protocol::MetadataRequest& request,
-                                          std::uint16_t port) {
-  protocol::MetadataResponse response{.brokers = {{.host = "127.0.0.1", .port = port}}};
+Result<protocol::MetadataResponse> handle(Topics& topics, const protocol::MetadataRequest& request) {
+  protocol::MetadataResponse response;
   if (!request.topics) return response;
   for (const auto& wanted : *request.topics) {
     const auto topic = topics.find(wanted.name.value_or(""));
@@ -92,7 +73,7 @@ Result<protocol::ListOffsetsResponse> handle(Topics& topics, const protocol::Lis
 }
 
 template <class Message>
-Result<ByteVector> exchange(Topics& topics, std::int16_t version, BytesView body, auto... arguments) {
+Result<ByteVector> exchange(Topics& topics, std::int16_t version, BytesView body) {
   Message request;
   protocol::Decoder decoder(body, Message::form(version));
   if (version < Message::kMinVersion || version > Message::kMaxVersion) decoder.fail();
@@ -101,19 +82,17 @@ Result<ByteVector> exchange(Topics& topics, std::int16_t version, BytesView body
   protocol::Encoder encoder(Message::form(version));
   const bool header_has_tags = protocol::response_header_form(Message::kApiKey, version) == protocol::Form::flexible;
   if (header_has_tags) encoder.uvarint(0);
-  const auto response = TRY(handle(topics, request, arguments...));
+  const auto response = TRY(handle(topics, request));
   encode(response, encoder, version);
   return encoder.take_bytes();
 }
 
 }  // namespace
 
-Result<ByteVector> respond_to_admin_request(Topics& topics, std::uint16_t port, BytesView frame) {
+Result<ByteVector> respond_to_admin_request(Topics& topics, BytesView frame) {
   const protocol::RequestHeader header = TRY(protocol::decode_request_header(frame));
   const BytesView body = frame.subspan(header.body_at);
   switch (header.api_key) {
-    case protocol::ApiVersionsRequest::kApiKey:
-      return exchange<protocol::ApiVersionsRequest>(topics, header.version, body);
     case protocol::InitProducerIdRequest::kApiKey:
       return exchange<protocol::InitProducerIdRequest>(topics, header.version, body);
     case protocol::CreateTopicsRequest::kApiKey:
@@ -121,7 +100,7 @@ Result<ByteVector> respond_to_admin_request(Topics& topics, std::uint16_t port, 
     case protocol::DeleteTopicsRequest::kApiKey:
       return exchange<protocol::DeleteTopicsRequest>(topics, header.version, body);
     case protocol::MetadataRequest::kApiKey:
-      return exchange<protocol::MetadataRequest>(topics, header.version, body, port);
+      return exchange<protocol::MetadataRequest>(topics, header.version, body);
     case protocol::ListOffsetsRequest::kApiKey:
       return exchange<protocol::ListOffsetsRequest>(topics, header.version, body);
     default:

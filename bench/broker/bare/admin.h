@@ -1,5 +1,4 @@
-// The requests before and after a load: ApiVersions, InitProducerId, CreateTopics, DeleteTopics, Metadata and
-// ListOffsets.
+// The requests before and after a load: InitProducerId, CreateTopics, DeleteTopics, Metadata and ListOffsets.
 #pragma once
 
 #include "base/bytes.h"
@@ -8,8 +7,8 @@
 
 namespace cordwood::bench {
 
-// Returns the response from after its correlation id. Metadata advertises `port`.
+// Returns the response from after its correlation id.
 // Errors: unsupported for any other API, corrupt, io.
-Result<ByteVector> respond_to_admin_request(Topics& topics, std::uint16_t port, BytesView frame);
+Result<ByteVector> respond_to_admin_request(Topics& topics, BytesView frame);
 
 }  // namespace cordwood::bench

@@ -2,42 +2,36 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
-#include <climits>
+#include <utility>
 
 #include "record/batch.h"
 
 namespace cordwood::bench {
 
-Result<std::vector<Waiter>> Log::append(std::span<const iovec> batches) {
+Result<std::vector<Waiter>> Log::append(MutableBytesView batch) {
   const std::scoped_lock lock(mutex_);
-  while (!batches.empty()) {
-    const auto some = batches.first(std::min<std::size_t>(batches.size(), IOV_MAX));
-    batches = batches.subspan(some.size());
-    std::int64_t bytes = 0;
-    for (const iovec& piece : some) {
-      const MutableBytesView batch(static_cast<std::byte*>(piece.iov_base), piece.iov_len);
-      const std::int64_t records = record::BatchView(batch).record_count();
-      if (end_offset_ == 0) std::tie(batch_bytes_, batch_records_) = std::pair(std::ssize(batch), records);
-      is_uniform_ &= std::ssize(batch) == batch_bytes_ && records == batch_records_;
-      store_be(batch, record::kBaseOffset, end_offset_);
-      end_offset_ += records;
-      bytes += std::ssize(batch);
-    }
-    const ssize_t written = ::pwritev(file_.get(), some.data(), static_cast<int>(some.size()), size_);
-    if (written != bytes) return system_error("cannot write a log", written < 0 ? errno : ENOSPC);
-    size_ += bytes;
-  }
+  store_be(batch, record::kBaseOffset, end_offset_);
+  const ssize_t written = ::pwrite(file_.get(), batch.data(), batch.size(), size_);
+  if (written != std::ssize(batch)) return system_error("cannot write a log", written < 0 ? errno : ENOSPC);
+  batches_.push_back({end_offset_, size_});
+  end_offset_ += record::BatchView(batch).record_count();
+  size_ += written;
   return std::exchange(waiters_, {});
 }
 
 Result<Log::Range> Log::locate(std::int64_t offset, std::int64_t max_bytes) const {
   const std::scoped_lock lock(mutex_);
-  if (!is_uniform_) return Error{Errc::unsupported, "cannot fetch from a log whose batches differ in size"};
-  if (offset < 0 || offset > end_offset_) return Error{Errc::out_of_range, "a fetch offset is out of range"};
-  const std::int64_t position = offset / batch_records_ * batch_bytes_;
-  return Range{file_.get(), position, std::min(size_ - position, std::max(max_bytes, batch_bytes_)), end_offset_};
+  if (offset == end_offset_) return Range{file_.get(), size_, 0, end_offset_};
+  const auto found = std::ranges::lower_bound(batches_, offset, {}, &Stored::base_offset);
+  if (found == batches_.end() || found->base_offset != offset) {
+    return Error{Errc::out_of_range, "no batch begins at a fetch offset"};
+  }
+  const std::int64_t batch_end = found + 1 == batches_.end() ? size_ : found[1].position;
+  const std::int64_t end = std::clamp(found->position + max_bytes, batch_end, size_);
+  return Range{file_.get(), found->position, end - found->position, end_offset_};
 }
 
 bool Log::wait_if_at_end(const Waiter& waiter) {
@@ -52,19 +46,17 @@ std::int64_t Log::end_offset() const {
   return end_offset_;
 }
 
-Result<void> Topics::create(const std::string& name, std::int32_t partitions, Durability durability) {
+Result<void> Topics::create(const std::string& name, std::int32_t partitions) {
   if (partitions < 1 || name.contains('/')) return Error{Errc::invalid, "invalid topic name or partition count"};
   const std::scoped_lock lock(mutex_);
   if (topics_.contains(name)) return Error{Errc::exists, "the topic exists"};
   auto topic = std::make_shared<BareTopic>();
-  topic->name = name;
   topic->id = {1, ++created_};
   while (std::ssize(topic->logs) < partitions) {
     const std::filesystem::path path = file_of(name, topic->logs.size());
     net::UniqueFd file(::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOATIME, 0644));
     if (!file.valid()) return Error{Errc::io, "cannot create " + path.string(), errno};
     ::posix_fadvise(file.get(), 0, 0, POSIX_FADV_SEQUENTIAL);  // as Cordwood does for cold reads
-    if (durability == Durability::disk) topic->flushers.emplace_back(file.get());
     topic->logs.emplace_back(std::move(file));
   }
   topics_[name] = std::move(topic);

@@ -12,10 +12,6 @@ namespace cordwood::bench {
 namespace {
 
 constexpr int kMaxEvents = 256;
-// From this version on, requests and responses differ only in how they name a topic.
-constexpr std::int16_t kMinProduceVersion = 9;
-// Batches are written while they are still in the core's cache.
-constexpr std::size_t kMaxGatheredBytes = 64 << 10;
 
 Error malformed_request() {
   return {Errc::corrupt, "a request is malformed, or does not name exactly one topic"};
@@ -23,15 +19,13 @@ Error malformed_request() {
 
 }  // namespace
 
-Result<void> Loop::adopt(net::UniqueFd socket, std::uint16_t port, std::unique_ptr<net::Transport> tls) {
+Result<void> Loop::adopt(net::UniqueFd socket) {
   const int fd = socket.get();
   auto connection = std::make_unique<Connection>();
   connection->socket = std::make_shared<net::UniqueFd>(std::move(socket));
-  connection->tls = std::move(tls);
-  connection->port = port;
   epoll_event event{.events = EPOLLIN, .data = {.ptr = connection.get()}};
   if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &event) != 0) return system_error("epoll_ctl failed", errno);
-  std::ignore = connection.release();  // write_and_respond() deletes it.
+  std::ignore = connection.release();  // run() deletes it.
   return {};
 }
 
@@ -41,38 +35,42 @@ Result<void> Loop::run() {
     const int count = ::epoll_wait(epoll_.get(), events, kMaxEvents, -1);
     if (count < 0 && errno != EINTR) return system_error("epoll_wait failed", errno);
     for (int i = 0; i < count; ++i) {
-      Connection& connection = *static_cast<Connection*>(events[i].data.ptr);
-      if (const Result<void> received = connection.awaits_writable ? Result<void>() : receive(connection); !received) {
-        if (received.error().code != Errc::closed) fmt::print(stderr, "{}\n", received.error().message());
-        connection.has_failed = true;
-      }
-      served_.push_back(&connection);
-      if (gathering_ == Gathering::per_read || append_bytes_ >= kMaxGatheredBytes) TRY(write_and_respond());
+      auto* const connection = static_cast<Connection*>(events[i].data.ptr);
+      const Result<void> served = serve(*connection);
+      if (served) continue;
+      if (served.error().code != Errc::closed) fmt::print(stderr, "{}\n", served.error().message());
+      (void)::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, connection->socket->get(), nullptr);
+      delete connection;
     }
-    TRY(write_and_respond());
   }
 }
 
-Result<void> Loop::receive(Connection& connection) {
-  TRY(connection.tls ? connection.input.read(*connection.tls) : connection.input.read(connection.socket->get()));
-  while (const auto frame = connection.input.next()) {
-    ByteReader header(*frame);
-    const std::int16_t api_key = header.i16();
-    const std::int16_t version = header.i16();
-    const std::int32_t correlation_id = header.i32();
-    const bool is_produce =
-        api_key == protocol::ProduceRequest::kApiKey && version >= kMinProduceVersion && version <= kProduceVersion;
-    if (!is_produce && (api_key != protocol::FetchRequest::kApiKey || version != kFetchVersion)) {
-      const ByteVector response = TRY(respond_to_admin_request(topics_, connection.port, *frame));
-      connection.output.add(correlation_id, response);
-      continue;
-    }
-    header.skip(header.i16());  // the client id
-    if (header.u8() != 0 || !header.ok()) return malformed_request();
-    const MutableBytesView body = frame->subspan(header.position());
-    TRY(is_produce ? produce(connection, version, correlation_id, body) : fetch(connection, correlation_id, body));
+Result<void> Loop::serve(Connection& connection) {
+  TRY(connection.awaits_writable ? respond(connection) : connection.input.read(connection.socket->get()));
+  while (!connection.awaits_writable) {
+    const auto frame = connection.input.next();
+    if (!frame) break;
+    TRY(handle(connection, *frame));
+    TRY(respond(connection));
   }
   return {};
+}
+
+Result<void> Loop::handle(Connection& connection, MutableBytesView frame) {
+  ByteReader header(frame);
+  const std::int16_t api_key = header.i16();
+  const std::int16_t version = header.i16();
+  const std::int32_t correlation_id = header.i32();
+  const bool is_produce = api_key == protocol::ProduceRequest::kApiKey && version == kProduceVersion;
+  if (!is_produce && (api_key != protocol::FetchRequest::kApiKey || version != kFetchVersion)) {
+    const ByteVector response = TRY(respond_to_admin_request(topics_, frame));
+    connection.output.add(correlation_id, response);
+    return {};
+  }
+  header.skip(header.i16());  // the client id
+  if (header.u8() != 0 || !header.ok()) return malformed_request();
+  const MutableBytesView body = frame.subspan(header.position());
+  return is_produce ? produce(connection, correlation_id, body) : fetch(connection, correlation_id, body);
 }
 
 Result<Log*> Loop::find_log(Connection& connection, Uuid topic, std::int32_t partition) {
@@ -84,24 +82,13 @@ Result<Log*> Loop::find_log(Connection& connection, Uuid topic, std::int32_t par
   return &connection.topic->logs[static_cast<std::size_t>(partition)];
 }
 
-Result<Uuid> Loop::read_topic_name(Connection& connection, ByteReader& reader) {
-  const std::string_view name = as_text(reader.bytes(std::int64_t{reader.uvarint()} - 1));
-  if (!connection.topic) connection.topic = topics_.find(std::string(name));
-  if (connection.topic && connection.topic->name == name) return connection.topic->id;
-  return Error{Errc::not_found, "a request names an unknown topic, or a second topic on its connection"};
-}
-
-Result<void> Loop::produce(Connection& connection, std::int16_t version, std::int32_t correlation_id,
-                           MutableBytesView body) {
+Result<void> Loop::produce(Connection& connection, std::int32_t correlation_id, MutableBytesView body) {
   ByteReader reader(body);
   reader.skip(1 + 2 + 4);  // no transactional id, acks, timeout
   if (reader.u8() != 1 + 1) return malformed_request();
-  const std::size_t topic_start = reader.position();
-  const Uuid topic = TRY(version == kProduceVersion ? reader.uuid() : read_topic_name(connection, reader));
-  if (!reader.ok()) return malformed_request();
-  const BytesView encoded_topic = body.subspan(topic_start, reader.position() - topic_start);
+  const Uuid topic = reader.uuid();
   const std::uint32_t partitions = reader.uvarint() - 1;
-  connection.output.begin_produce_response(correlation_id, encoded_topic, partitions);
+  connection.output.begin_produce_response(correlation_id, topic, partitions);
   for (std::uint32_t i = 0; i < partitions; ++i) {
     const std::int32_t partition = reader.i32();
     const std::size_t size = reader.uvarint() - 1;
@@ -111,21 +98,20 @@ Result<void> Loop::produce(Connection& connection, std::int16_t version, std::in
     const MutableBytesView batch = body.subspan(start, size);
     const record::BatchView view(batch);
     if (!view.crc_is_valid() || view.record_count() < 1) return Error{Errc::corrupt, "a batch is corrupt"};
-    TRY(find_log(connection, topic, partition));
-    const bool is_first = appends_.empty() || appends_.back().connection != &connection;
-    if (!connection.topic->flushers.empty() && (partitions > 1 || !is_first || connection.tls)) {
-      return Error{Errc::unsupported, "flush.messages=1 is served only for one batch at a time, without TLS"};
+    Log& log = *TRY(find_log(connection, topic, partition));
+    const std::vector<Waiter> waiters = TRY(log.append(batch));
+    connection.output.add_produced(partition, view.base_offset().value);
+    for (const Waiter& waiter : waiters) {
+      if (respond_to_waiter(waiter, topic, partition, log)) continue;
+      (void)::shutdown(waiter.socket->get(), SHUT_RDWR);
+      waiter_output_ = {};
     }
-    appends_.push_back({connection.topic.get(), partition, static_cast<std::uint32_t>(appends_.size()), batch,
-                        &connection, connection.output.add_produced(partition)});
-    append_bytes_ += size;
   }
   connection.output.end_produce_response();
   return {};
 }
 
 Result<void> Loop::fetch(Connection& connection, std::int32_t correlation_id, BytesView body) {
-  if (connection.tls) return Error{Errc::unsupported, "Fetch is not served over TLS"};
   protocol::Decoder decoder(body, protocol::Form::flexible);
   decode(fetch_request_, decoder, kFetchVersion);
   if (!decoder.ok() || fetch_request_.topics.size() != 1) return malformed_request();
@@ -144,52 +130,11 @@ Result<void> Loop::fetch(Connection& connection, std::int32_t correlation_id, By
   return connection.output.add_fetch_response(correlation_id, topic.topic_id, fetched_);
 }
 
-Result<void> Loop::write_and_respond() {
-  const auto order = [](const Append& append) { return std::tuple(append.topic, append.partition, append.arrival); };
-  if (!std::ranges::is_sorted(appends_, {}, order)) std::ranges::sort(appends_, {}, order);
-  for (auto first = appends_.begin(); first != appends_.end();) {
-    const auto end = std::find_if(first, appends_.end(), [&](const Append& append) {
-      return append.topic != first->topic || append.partition != first->partition;
-    });
-    TRY(write_partition({first, end}));
-    first = end;
-  }
-  appends_.clear();
-  append_bytes_ = 0;
-  for (Connection* connection : served_) {
-    if (!connection->has_failed && respond(*connection)) continue;
-    (void)::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, connection->socket->get(), nullptr);
-    delete connection;
-  }
-  served_.clear();
-  return {};
-}
-
-Result<void> Loop::write_partition(std::span<const Append> appends) {
-  batches_.clear();
-  for (const Append& append : appends) batches_.push_back({append.batch.data(), append.batch.size()});
-  BareTopic& topic = *appends[0].topic;
-  const std::int32_t partition = appends[0].partition;
-  const std::vector<Waiter> waiters = TRY(topic.logs[static_cast<std::size_t>(partition)].append(batches_));
-  for (const Append& append : appends) {
-    Connection& connection = *append.connection;
-    connection.output.set_base_offset(append.base_offset_position, record::BatchView(append.batch).base_offset().value);
-    if (topic.flushers.empty() || connection.has_failed) continue;
-    topic.flushers[static_cast<std::size_t>(partition)].send_after_flush(connection.socket, connection.output.take());
-  }
-  for (const Waiter& waiter : waiters) {
-    if (respond_to_waiter(waiter, topic, partition)) continue;
-    (void)::shutdown(waiter.socket->get(), SHUT_RDWR);
-    waiter_output_ = {};
-  }
-  return {};
-}
-
 // The appending thread responds, whichever loop owns the connection. A consumer has no other request in flight.
-Result<void> Loop::respond_to_waiter(const Waiter& waiter, BareTopic& topic, std::int32_t partition) {
-  const Log::Range range = TRY(topic.logs[static_cast<std::size_t>(partition)].locate(waiter.offset, waiter.max_bytes));
+Result<void> Loop::respond_to_waiter(const Waiter& waiter, Uuid topic, std::int32_t partition, const Log& log) {
+  const Log::Range range = TRY(log.locate(waiter.offset, waiter.max_bytes));
   const Output::Fetched fetched[] = {{partition, range}};
-  TRY(waiter_output_.add_fetch_response(waiter.correlation_id, topic.id, fetched));
+  TRY(waiter_output_.add_fetch_response(waiter.correlation_id, topic, fetched));
   while (!TRY(waiter_output_.send(waiter.socket->get()))) {
     pollfd writable{.fd = waiter.socket->get(), .events = POLLOUT};
     ::poll(&writable, 1, -1);
@@ -198,8 +143,7 @@ Result<void> Loop::respond_to_waiter(const Waiter& waiter, BareTopic& topic, std
 }
 
 Result<void> Loop::respond(Connection& connection) {
-  const bool awaits_writable =
-      !TRY(connection.tls ? connection.output.send(*connection.tls) : connection.output.send(connection.socket->get()));
+  const bool awaits_writable = !TRY(connection.output.send(connection.socket->get()));
   if (std::exchange(connection.awaits_writable, awaits_writable) == awaits_writable) return {};
   epoll_event event{.events = awaits_writable ? EPOLLOUT : EPOLLIN, .data = {.ptr = &connection}};
   if (::epoll_ctl(epoll_.get(), EPOLL_CTL_MOD, connection.socket->get(), &event) == 0) return {};

@@ -1,12 +1,11 @@
-// bare_server PORT FOLDER THREADS [--gather | --tls PORT KEY_STORE]
+// bare_server PORT FOLDER THREADS
 //
-// The least that any broker must do for the requests of the load generator, and of Java's and librdkafka's producers.
+// The least that any broker must do for the requests of the load generator.
 //
 // For a produce it reads the frame, verifies the checksum, sets the offset, writes the batch to the partition's file
-// and sends a canned response. For a fetch it calls sendfile. The frames of one read share a pwritev for each
-// partition, and their responses share a send. With --gather, so do the frames of all connections that are ready
-// together. It does not look at records, and has no indexes, producer state, authorization or metrics. It calls
-// fdatasync only for a topic with flush.messages=1.
+// and sends a canned response. Only then does it write that producer's next batch, as a single node must that Kafka
+// can take over after a crash. For a fetch it calls sendfile. It does not look at records, never calls fsync, and has
+// no index files, producer state, authorization or metrics.
 #include <fmt/format.h>
 #include <sys/epoll.h>
 
@@ -18,7 +17,6 @@
 #include <vector>
 
 #include "loop.h"
-#include "tls.h"
 
 namespace cordwood::bench {
 namespace {
@@ -49,9 +47,6 @@ struct ServerOptions {
   std::uint16_t port = 0;
   std::filesystem::path folder;
   std::size_t threads = 0;
-  Gathering gathering = Gathering::per_read;
-  std::uint16_t tls_port = 0;  // 0 without a TLS listener
-  std::string key_store;
 };
 
 // Returns 0 unless `text` is a number from 1 to `max`.
@@ -63,37 +58,19 @@ std::uint16_t number_up_to(const std::string& text, std::uint16_t max) {
 
 std::optional<ServerOptions> parse_server_options(const std::vector<std::string>& arguments) {
   constexpr std::uint16_t kMaxThreads = 1024;
-  if (arguments.size() < 3) return std::nullopt;
+  if (arguments.size() != 3) return std::nullopt;
   ServerOptions options{number_up_to(arguments[0], UINT16_MAX), arguments[1], number_up_to(arguments[2], kMaxThreads)};
-  if (arguments.size() == 4 && arguments[3] == "--gather") {
-    options.gathering = Gathering::across_connections;
-  } else if (arguments.size() == 6 && arguments[3] == "--tls") {
-    options.tls_port = number_up_to(arguments[4], UINT16_MAX);
-    options.key_store = arguments[5];
-    if (options.tls_port == 0) return std::nullopt;
-  } else if (arguments.size() != 3) {
-    return std::nullopt;
-  }
   if (options.port == 0 || options.threads == 0) return std::nullopt;
   return options;
 }
 
-// `context` is null for plaintext.
-[[noreturn]] void accept_connections(const net::UniqueFd& listener, std::uint16_t port,
-                                     const std::shared_ptr<const security::TlsContext>& context,
-                                     std::deque<Loop>& loops) {
+[[noreturn]] void accept_connections(const net::UniqueFd& listener, std::deque<Loop>& loops) {
   for (std::size_t accepted = 0;;) {
     net::UniqueFd socket(::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
     if (!socket.valid() && errno == ECONNABORTED) continue;
     if (!socket.valid()) fail(system_error("cannot accept a connection", errno));
     disable_nagle(socket.get());
-    Result<std::unique_ptr<net::Transport>> tls = std::unique_ptr<net::Transport>();
-    if (context) tls = accept_tls(socket.get(), context);
-    if (tls) {
-      or_fail(loops[accepted++ % loops.size()].adopt(std::move(socket), port, std::move(*tls)));
-    } else {
-      fmt::print(stderr, "{}\n", tls.error().message());
-    }
+    or_fail(loops[accepted++ % loops.size()].adopt(std::move(socket)));
   }
 }
 
@@ -107,16 +84,11 @@ std::optional<ServerOptions> parse_server_options(const std::vector<std::string>
   Topics topics(options.folder);
   std::deque<Loop> loops;
   while (loops.size() < options.threads) {
-    Loop& loop = loops.emplace_back(net::UniqueFd(::epoll_create1(EPOLL_CLOEXEC)), topics, options.gathering);
+    Loop& loop = loops.emplace_back(net::UniqueFd(::epoll_create1(EPOLL_CLOEXEC)), topics);
     std::thread([&loop] { or_fail(loop.run()); }).detach();
   }
-  if (options.tls_port != 0) {
-    const auto context = load_tls_context(options.key_store);
-    if (!context) fail(context.error());
-    std::thread(accept_connections, listen_on(options.tls_port), options.tls_port, *context, std::ref(loops)).detach();
-  }
   fmt::print(stderr, "ready\n");
-  accept_connections(listener, options.port, nullptr, loops);
+  accept_connections(listener, loops);
 }
 
 }  // namespace
@@ -125,6 +97,6 @@ std::optional<ServerOptions> parse_server_options(const std::vector<std::string>
 int main(int argc, char** argv) {
   const auto options = cordwood::bench::parse_server_options({argv + 1, argv + argc});
   if (options) cordwood::bench::serve(*options);
-  fmt::print(stderr, "usage: bare_server PORT FOLDER THREADS [--gather | --tls PORT KEY_STORE]\n");
+  fmt::print(stderr, "usage: bare_server PORT FOLDER THREADS\n");
   return 2;
 }

@@ -79,30 +79,24 @@ Result<void> Output::add_fetch_response(std::int32_t correlation_id, Uuid topic,
   return {};
 }
 
-void Output::begin_produce_response(std::int32_t correlation_id, BytesView topic, std::size_t partitions) {
+void Output::begin_produce_response(std::int32_t correlation_id, Uuid topic, std::size_t partitions) {
   begin_frame(correlation_id);
   bytes_.u8(kNoTags);
   bytes_.u8(1 + 1);
-  bytes_.bytes(topic);
+  bytes_.uuid(topic);
   bytes_.uvarint(partitions + 1);
 }
 
-std::size_t Output::add_produced(std::int32_t partition) {
+void Output::add_produced(std::int32_t partition, std::int64_t base_offset) {
   const std::size_t start = bytes_.size();
   bytes_.bytes(kProducedPartition);
   bytes_.patch(start, partition);
-  return start + kBaseOffsetAt;
+  bytes_.patch(start + kBaseOffsetAt, base_offset);
 }
 
 void Output::end_produce_response() {
   bytes_.bytes(kProduceResponseEnd);
   end_frame(0);
-}
-
-ByteVector Output::take() {
-  ByteVector taken(bytes_.view().begin(), bytes_.view().end());
-  bytes_.clear();
-  return taken;
 }
 
 Result<bool> Output::send(int socket) {
@@ -125,20 +119,6 @@ Result<bool> Output::send(int socket) {
   bytes_.clear();
   files_.clear();
   bytes_sent_ = files_sent_ = 0;
-  return true;
-}
-
-Result<bool> Output::send(net::Transport& tls) {
-  while (true) {
-    const BytesView rest = bytes_.view().subspan(bytes_sent_);
-    const net::Moved moved = rest.empty() ? tls.flush() : tls.write({&rest, 1}, net::More::no);
-    if (moved.status == net::Moved::Status::would_block) return false;
-    if (moved.status != net::Moved::Status::some) return Error{Errc::closed, "cannot send a response", moved.sys_errno};
-    if (rest.empty()) break;
-    bytes_sent_ += moved.count;
-  }
-  bytes_.clear();
-  bytes_sent_ = 0;
   return true;
 }
 

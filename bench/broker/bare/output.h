@@ -1,4 +1,4 @@
-// The responses that the bare server has yet to send on one connection.
+// The response that the bare server has yet to send on one connection.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +9,6 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "logs.h"
-#include "net/transport.h"
 
 namespace cordwood::bench {
 
@@ -25,19 +24,13 @@ class Output {
   void add(std::int32_t correlation_id, BytesView rest);
   Result<void> add_fetch_response(std::int32_t correlation_id, Uuid topic, std::span<const Fetched> partitions);
 
-  // A produce response is begun, gets its partitions and is ended. add_produced() returns a position for
-  // set_base_offset(), which is valid until the next send(). `topic` is the name or id as the request encodes it.
-  void begin_produce_response(std::int32_t correlation_id, BytesView topic, std::size_t partitions);
-  std::size_t add_produced(std::int32_t partition);
+  // A produce response is begun, gets its partitions and is ended.
+  void begin_produce_response(std::int32_t correlation_id, Uuid topic, std::size_t partitions);
+  void add_produced(std::int32_t partition, std::int64_t base_offset);
   void end_produce_response();
-  void set_base_offset(std::size_t position, std::int64_t offset) { bytes_.patch(position, offset); }
 
-  // Removes the responses, for another thread to send. None may be a fetch response, or be partly sent.
-  ByteVector take();
   // Returns whether everything has been sent.
   Result<bool> send(int socket);
-  // The same through TLS, for anything but fetch responses.
-  Result<bool> send(net::Transport& tls);
 
  private:
   struct FilePart {

@@ -8,11 +8,9 @@ that. The report shows the mean sizes, and flags a row in which Kafka got much s
 
 import contextlib
 import functools
-import os
 from collections.abc import Callable
 
-from ..clusters import ClusterPeer
-from ..peers import CORDWOOD, KAFKA, KAFKA_SETTINGS, kafka_jvm
+from ..peers import CORDWOOD, KAFKA
 from ..results import Figures
 from ..session import Row, Session
 from .rounds import Rounds
@@ -23,17 +21,13 @@ __all__ = ["report", "run"]
 ROUNDS = 7
 # A warm-up needs several passes over all rows to see a trend, so its rounds are shorter.
 WARM_UP_SCALE = 0.5
-CLUSTER_HEAP_GIB = 1
-CLUSTER_SETTINGS = {CORDWOOD: {}, KAFKA: {**KAFKA_SETTINGS, "replica.socket.receive.buffer.bytes": "-1"}}
 
 
 def run(session: Session) -> None:
     rounds = Rounds(session)
 
     def rows(scale: float) -> list[Row]:
-        return [
-            Row(one.key, functools.partial(rounds.measure, one, scale=scale), COST, one.peers) for one in SINGLE_NODE
-        ]
+        return [Row(one.key, functools.partial(rounds.measure, one, scale=scale), COST) for one in SINGLE_NODE]
 
     session.warm_up("clients", rows(WARM_UP_SCALE), share=1.6)
     for row in rows(1):
@@ -46,11 +40,8 @@ def compare_clusters(session: Session, rounds: Rounds) -> None:
     session.stop_peers()
     with contextlib.ExitStack() as stack:
         turns: dict[str, Callable[[], Figures]] = {}
-        for name in session.names(CLUSTER_SETTINGS):
-            kind = KAFKA if name == KAFKA else CORDWOOD
-            os.environ["CORDWOOD_BINARY"] = str(session.programs.get(name, session.options.cordwood))
-            folder = session.folder / f"{name}-cluster"
-            peer = stack.enter_context(ClusterPeer(kind, folder, kafka_jvm(CLUSTER_HEAP_GIB), CLUSTER_SETTINGS[kind]))
+        for name in session.names([CORDWOOD, KAFKA]):
+            peer = stack.enter_context(session.new_cluster(name))
             turns[name] = functools.partial(rounds.measure, REPLICATED, peer)
         if KAFKA in turns:
             # Three JVMs share the cores, so they need longer than one.

@@ -23,17 +23,13 @@ CIPHER_SUITE = "TLS_AES_128_GCM_SHA256"
 CONSUMER_SETTINGS: dict[str, Settings] = {JAVA: {}, LIBRDKAFKA: {"fetch.queue.backoff.ms": "10"}}
 
 
-def client_limits(*arguments: object) -> Figures:
-    command = [str(PROGRAMS / "client_limits"), *map(str, arguments)]
+def describe_log(peer: Peer, topic: str) -> Figures:
+    command = [PROGRAMS / "count_batches", *peer.log_files(topic)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     if done.returncode:
-        raise BenchmarkError(f"client_limits {arguments[0]} failed: {done.stderr.strip()}")
+        raise BenchmarkError(f"{peer.name}: {done.stderr.strip()}")
     figures: Figures = json.loads(done.stdout)
     return figures
-
-
-def describe_log(peer: Peer, topic: str) -> Figures:
-    return client_limits("segments", *peer.log_files(topic))
 
 
 def expect(peer: Peer, what: str, actual: float, expected: int) -> None:
@@ -83,15 +79,10 @@ class Rounds:
         empty_records = writers * workload.partitions  # each in a batch of its own
         expect(peer, "the number of records in the log", log["records"] - empty_records, writers * records)
         transferred_bytes = int(log["bytes"]) * copies // writers
-        unavoidable_seconds = log["cpu_s"]
-        if workload.uses_tls:
-            direction = "decrypt" if workload.producers else "encrypt"
-            unavoidable_seconds += client_limits(direction, transferred_bytes)["cpu_s"]
         us_per_record = 1e6 / (copies * records)
         return {
             "cpu_us_per_record": cpu.total * us_per_record,
             "kernel_us_per_record": cpu.kernel * us_per_record,
-            "codec_or_cipher_us_per_record": unavoidable_seconds * us_per_record,
             "cpu_us_per_request": cpu.total / requests * 1e6,
             "kb_per_batch": log["bytes"] / (log["batches"] - empty_records) / 1e3,
             "kb_per_request": transferred_bytes / requests / 1e3,

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass, field
 
-from ..peers import BARE, CORDWOOD, KAFKA, Settings
+from ..peers import Settings
 from .workers import JAVA, LIBRDKAFKA
 
 
@@ -27,12 +27,6 @@ class Workload:
     def key(self) -> str:
         return f"clients/{self.name}"
 
-    @property
-    def peers(self) -> tuple[str, ...]:
-        """The bare server has no coordinators."""
-        is_plain_producer = not self.consumers and not self.records_per_transaction
-        return (CORDWOOD, KAFKA, BARE) if is_plain_producer else (CORDWOOD, KAFKA)
-
 
 def compressed(codec: str, records: int) -> Workload:
     """Compression limits the client, so the default linger.ms would send many batches before they are full."""
@@ -40,15 +34,23 @@ def compressed(codec: str, records: int) -> Workload:
     return Workload(codec, f"Java producer, {codec}", records, producer_settings=settings)
 
 
-SINGLE_NODE = [
-    Workload("java-produce", "Java producer (idempotent by default)", 300_000),
+DEFAULTS = [
+    Workload("java-produce", "Java producer", 300_000),
+    Workload("librdkafka-produce", "librdkafka producer", 400_000, LIBRDKAFKA),
+    Workload("100-partitions", "Java producer, 100 partitions", 250_000, partitions=100),
+    Workload("java-consume", "Java consumer", 600_000, producers=0, consumers=1),
+    Workload("librdkafka-consume", "librdkafka consumer", 600_000, LIBRDKAFKA, producers=0, consumers=1),
+    Workload("tailing", "10 Java consumers tail 10,000 records/s", 10_000, consumers=10, is_paced=True),
+]
+GZIP = compressed("gzip", 70_000)
+CODECS = [GZIP, compressed("snappy", 200_000), compressed("lz4", 200_000), compressed("zstd", 120_000)]
+OTHER_SETTINGS = [
     Workload(
         "java-produce-plain",
         "Java producer without idempotence",
         300_000,
         producer_settings={"enable.idempotence": "false"},
     ),
-    Workload("librdkafka-produce", "librdkafka producer", 400_000, LIBRDKAFKA),
     Workload(
         "librdkafka-produce-idempotent",
         "librdkafka producer with idempotence",
@@ -56,18 +58,11 @@ SINGLE_NODE = [
         LIBRDKAFKA,
         producer_settings={"enable.idempotence": "true"},
     ),
-    compressed("gzip", 70_000),
-    compressed("snappy", 200_000),
-    compressed("lz4", 200_000),
-    compressed("zstd", 120_000),
-    Workload("100-partitions", "Java producer, 100 partitions", 250_000, partitions=100),
     Workload(
         "transactions", "8 Java producers, transactions of 100 records", 8000, producers=8, records_per_transaction=100
     ),
     Workload("tls-produce", "Java producer over TLS", 160_000, uses_tls=True),
-    Workload("java-consume", "Java consumer", 600_000, producers=0, consumers=1),
-    Workload("librdkafka-consume", "librdkafka consumer", 600_000, LIBRDKAFKA, producers=0, consumers=1),
     Workload("tls-consume", "Java consumer over TLS", 600_000, producers=0, consumers=1, uses_tls=True),
-    Workload("tailing", "10 Java consumers tail 10,000 records/s", 10_000, consumers=10, is_paced=True),
 ]
+SINGLE_NODE = [*DEFAULTS, *CODECS, *OTHER_SETTINGS]
 REPLICATED = Workload("replicated", "Java producer, replication factor 3", 120_000)

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "base/clock.h"
-#include "base/random.h"
+#include <algorithm>
+
 #include "protocol/messages/produce.h"
-#include "record/builder.h"
+#include "record/batch.h"
 
 namespace cordwood::bench {
 namespace {
@@ -13,34 +13,12 @@ namespace {
 using protocol::ErrorCode;
 using protocol::Form;
 
-constexpr std::string_view kClientId = "broker-load";
-constexpr std::int64_t kMaxPrebuiltBytes = std::int64_t{2} << 30;
+constexpr std::uint8_t kNoTags = 0;
 // The defaults of Java's clients.
+constexpr std::int16_t kAcksAll = -1;
 constexpr std::int32_t kProduceTimeoutMs = 30'000;
 constexpr std::int32_t kFetchMaxWaitMs = 500;
 constexpr std::int32_t kFetchMaxBytes = 50 << 20;
-
-template <class Message>
-ByteVector encode_rest(const Message& message, std::int16_t version) {
-  protocol::Encoder encoder(Form::flexible);
-  encoder.i16(kClientId.size());
-  encoder.raw(as_bytes(kClientId));
-  encoder.uvarint(0);  // the header's tagged fields
-  encode(message, encoder, version);
-  return encoder.take_bytes();
-}
-
-ByteVector make_batch(const Options& options) {
-  SeededRandom random(1);
-  record::BatchBuilder builder({});
-  ByteVector value(static_cast<std::size_t>(options.record_bytes));
-  const TimestampMs now = SystemClock().now();
-  for (std::int64_t i = 0; i < options.records_per_batch; ++i) {
-    for (std::byte& byte : value) byte = static_cast<std::byte>(random.next());
-    builder.add(now, {}, BytesView(value));
-  }
-  return builder.build();
-}
 
 Error failure(std::string_view api, std::int32_t partition, std::string_view problem) {
   return {Errc::corrupt, fmt::format("{} of partition {}: {}", api, partition, problem)};
@@ -77,61 +55,86 @@ Result<Counts> consume(BytesView records, protocol::FetchRequest::Partition& pos
 
 }  // namespace
 
-Result<std::vector<PartitionGroup>> make_groups(const Options& options, const Topic& topic) {
-  const ByteVector batch = options.mode == Mode::fetch ? ByteVector() : make_batch(options);
-  if (std::ssize(batch) * topic.partitions() > kMaxPrebuiltBytes) {
-    return Error{Errc::limit, "one batch for each partition exceeds 2 GiB; use smaller batches or fewer partitions"};
-  }
+std::vector<PartitionGroup> groups_of(std::int64_t connection, const Options& options, const Topic& topic) {
+  const std::int64_t size = options.partitions_per_request;
+  const std::int64_t total = (topic.partitions() + size - 1) / size;
+  const std::int64_t first = options.connections > total ? connection * total / options.connections : connection;
   std::vector<PartitionGroup> groups;
-  for (std::int64_t first = 0; first < topic.partitions(); first += options.partitions_per_request) {
-    const std::int64_t count = std::min(options.partitions_per_request, topic.partitions() - first);
-    PartitionGroup& group = groups.emplace_back();
-    group.first = static_cast<std::int32_t>(first);
-    group.count = static_cast<std::int32_t>(count);
-    if (batch.empty()) continue;
-    protocol::ProduceRequest request{
-        .acks = -1, .timeout_ms = kProduceTimeoutMs, .topic_data = {{.topic_id = topic.id}}};
-    for (std::int32_t i = 0; i < group.count; ++i) {
-      request.topic_data[0].partition_data.push_back({group.first + i, protocol::Records{batch, {}}});
-    }
-    group.produce_request = encode_rest(request, kProduceVersion);
-    group.produced = {count, count * options.records_per_batch, count * std::ssize(batch)};
+  for (std::int64_t index = first; index < total; index += options.connections) {
+    groups.push_back({static_cast<std::int32_t>(index * size),
+                      static_cast<std::int32_t>(std::min(size, topic.partitions() - index * size))});
   }
   return groups;
 }
 
-Producer::Producer(const Topic& topic, const std::vector<const PartitionGroup*>& groups) : topic_id_(topic.id) {
-  for (const PartitionGroup* group : groups) {
-    const auto first = topic.end_offsets.begin() + group->first;
-    targets_.push_back({group, {first, first + group->count}});
+Producer::Producer(ProducerIdentity identity, std::span<const PreparedBatch> batches, const Topic& topic,
+                   std::span<const PartitionGroup> groups)
+    : identity_(identity), batches_(batches), topic_id_(topic.id) {
+  for (const PartitionGroup& group : groups) {
+    const auto first = topic.end_offsets.begin() + group.first;
+    targets_.push_back({group, {first, first + group.count}});
   }
 }
 
-Request Producer::request(std::int64_t sequence) {
-  return {protocol::ProduceRequest::kApiKey, kProduceVersion, element_for(targets_, sequence).group->produce_request};
+Api Producer::api() const {
+  return {protocol::ProduceRequest::kApiKey, kProduceVersion};
+}
+
+const PreparedBatch& Producer::batch_for(std::int64_t sequence, std::int32_t partition) const {
+  return batches_[static_cast<std::size_t>(sequence + partition) % batches_.size()];
+}
+
+// Writes the fields directly, so that each batch is copied only once.
+std::int64_t Producer::write_request(std::int64_t sequence, ByteWriter& out) {
+  Target& target = element_for(targets_, sequence);
+  const auto [first, count] = target.group;
+  const auto base_sequence = static_cast<std::int32_t>(target.records_sent & INT32_MAX);
+  target.records_sent += batches_[0].records();
+  out.uvarint(0);  // no transactional id
+  out.i16(kAcksAll);
+  out.i32(kProduceTimeoutMs);
+  out.uvarint(1 + 1);
+  out.uuid(topic_id_);
+  out.uvarint(static_cast<std::uint64_t>(count) + 1);
+  std::int64_t bytes = 0;
+  for (std::int32_t partition = first; partition < first + count; ++partition) {
+    const PreparedBatch& batch = batch_for(sequence, partition);
+    out.i32(partition);
+    out.uvarint(batch.size() + 1);
+    batch.write(identity_, base_sequence, out);
+    out.u8(kNoTags);
+    bytes += std::ssize(batch);
+  }
+  out.u8(kNoTags);
+  out.u8(kNoTags);
+  return bytes;
 }
 
 // Reads the fields in place. Decoding into a ProduceResponse would allocate for each of a million responses per second.
 Result<Counts> Producer::check(std::int64_t sequence, BytesView body) {
-  auto& [group, min_offsets] = element_for(targets_, sequence);
+  Target& target = element_for(targets_, sequence);
+  const auto [first, count] = target.group;
   protocol::Decoder decoder(body, Form::flexible);
   decoder.skip_tagged_fields();
-  if (decoder.array_count() != 1 || decoder.uuid() != topic_id_ || decoder.array_count() != group->count) {
+  if (decoder.array_count() != 1 || decoder.uuid() != topic_id_ || decoder.array_count() != count) {
     return malformed("Produce");
   }
-  for (std::int32_t i = 0; i < group->count; ++i) {
+  Counts counts;
+  for (std::int32_t i = 0; i < count; ++i) {
     const std::int32_t partition = decoder.i32();
     const auto error = static_cast<ErrorCode>(decoder.i16());
     const std::int64_t base_offset = decoder.i64();
-    if (!decoder.ok() || partition < group->first || partition >= group->first + group->count) {
+    if (!decoder.ok() || partition < first || partition >= first + count) {
       return malformed("Produce");
     }
     if (error != ErrorCode::NONE) return failure("Produce", partition, protocol::name_of(error));
-    std::int64_t& min_offset = min_offsets[static_cast<std::size_t>(partition - group->first)];
+    std::int64_t& min_offset = target.min_offsets[static_cast<std::size_t>(partition - first)];
     if (base_offset < min_offset) {
-      return failure("Produce", partition, fmt::format("offset {} was assigned before", base_offset));
+      return failure("Produce", partition, fmt::format("a duplicate; offset {} was assigned before", base_offset));
     }
-    min_offset = base_offset + group->produced.records / group->count;
+    const PreparedBatch& batch = batch_for(sequence, partition);
+    min_offset = base_offset + batch.records();
+    counts += {1, batch.records(), std::ssize(batch)};
     (void)decoder.i64();  // log_append_time_ms
     (void)decoder.i64();  // log_start_offset
     std::optional<std::string> message;
@@ -143,18 +146,18 @@ Result<Counts> Producer::check(std::int64_t sequence, BytesView body) {
   (void)decoder.i32();  // throttle_time_ms
   decoder.skip_tagged_fields();
   if (!decoder.ok() || decoder.remaining() > 0) return malformed("Produce");
-  return group->produced;
+  return counts;
 }
 
-Consumer::Consumer(const Options& options, const Topic& topic, const std::vector<const PartitionGroup*>& groups)
+Consumer::Consumer(const Options& options, const Topic& topic, std::span<const PartitionGroup> groups)
     : topic_(topic), is_tailing_(options.mode == Mode::latency) {
   const std::vector<std::int64_t>& offsets = is_tailing_ ? topic.end_offsets : topic.start_offsets;
-  for (const PartitionGroup* group : groups) {
+  for (const PartitionGroup& group : groups) {
     requests_.push_back({.max_wait_ms = kFetchMaxWaitMs,
                          .min_bytes = 1,
                          .max_bytes = kFetchMaxBytes,
                          .topics = {{.topic_id = topic.id}}});
-    for (std::int32_t partition = group->first; partition < group->first + group->count; ++partition) {
+    for (std::int32_t partition = group.first; partition < group.first + group.count; ++partition) {
       requests_.back().topics[0].partitions.push_back(
           {.partition = partition,
            .fetch_offset = offsets[static_cast<std::size_t>(partition)],
@@ -163,9 +166,15 @@ Consumer::Consumer(const Options& options, const Topic& topic, const std::vector
   }
 }
 
-Request Consumer::request(std::int64_t sequence) {
-  encoded_ = encode_rest(element_for(requests_, sequence), kFetchVersion);
-  return {protocol::FetchRequest::kApiKey, kFetchVersion, encoded_};
+Api Consumer::api() const {
+  return {protocol::FetchRequest::kApiKey, kFetchVersion};
+}
+
+std::int64_t Consumer::write_request(std::int64_t sequence, ByteWriter& out) {
+  protocol::Encoder encoder(Form::flexible);
+  encode(element_for(requests_, sequence), encoder, kFetchVersion);
+  out.bytes(encoder.take_bytes());
+  return 0;
 }
 
 Result<Counts> Consumer::check(std::int64_t sequence, BytesView body) {

@@ -26,26 +26,13 @@ void print_and_pause(const Options& options, std::string_view line) {
   for (int c = 0; options.pause && c != '\n' && c != EOF;) c = std::getchar();
 }
 
-// With more connections than groups, neighbouring connections share a group, so that several of the broker's threads
-// write to it. Otherwise each connection has groups of its own.
-std::vector<const PartitionGroup*> groups_of(std::int64_t connection, const Options& options,
-                                             const std::vector<PartitionGroup>& groups) {
-  if (options.connections > std::ssize(groups)) {
-    return {&groups[static_cast<std::size_t>(connection * std::ssize(groups) / options.connections)]};
-  }
-  std::vector<const PartitionGroup*> own;
-  for (std::int64_t i = connection; i < std::ssize(groups); i += options.connections) {
-    own.push_back(&groups[static_cast<std::size_t>(i)]);
-  }
-  return own;
-}
-
 Result<std::deque<Worker>> connect_workers(const Options& options, const Topic& topic,
-                                           const std::vector<PartitionGroup>& groups) {
+                                           std::span<const PreparedBatch> batches) {
   const bool has_tailing = options.mode == Mode::latency;
   if (has_tailing && topic.partitions() != options.connections) {
     return Error{Errc::invalid, fmt::format("latency needs --connections={}, one per partition", topic.partitions())};
   }
+  const auto producers = TRY(init_producers(options.port, options.mode == Mode::fetch ? 0 : options.connections));
   auto sockets = TRY(open_connections(options.port, options.connections * (has_tailing ? 2 : 1)));
   auto socket = sockets.begin();
   std::deque<Worker> workers;
@@ -53,11 +40,12 @@ Result<std::deque<Worker>> connect_workers(const Options& options, const Topic& 
   for (std::int64_t index = 0; index < options.connections; ++index) {
     // Brokers deal connections to their threads in turn. Blocks of connections make every worker meet all of those.
     Worker& worker = workers[static_cast<std::size_t>(index * options.threads / options.connections)];
-    const auto own = groups_of(index, options, groups);
+    const auto own = groups_of(index, options, topic);
     if (options.mode == Mode::fetch) {
-      worker.add(index, std::move(*socket++), std::make_unique<Consumer>(options, topic, own), 0);
+      worker.add(index, std::move(*socket++), std::make_unique<Consumer>(options, topic, own));
     } else {
-      worker.add(index, std::move(*socket++), std::make_unique<Producer>(topic, own), own[0]->produced.bytes);
+      const ProducerIdentity identity = producers[static_cast<std::size_t>(index)];
+      worker.add(index, std::move(*socket++), std::make_unique<Producer>(identity, batches, topic, own));
     }
     if (has_tailing) worker.add_tailing(index, std::move(*socket++), std::make_unique<Consumer>(options, topic, own));
   }
@@ -109,8 +97,8 @@ Result<void> check_log_growth(const Options& options, const Topic& before, std::
 Result<void> run(const Options& options) {
   raise_descriptor_limit();
   const Topic topic = TRY(look_up_topic(options));
-  const std::vector<PartitionGroup> groups = TRY(make_groups(options, topic));
-  std::deque<Worker> workers = TRY(connect_workers(options, topic, groups));
+  const auto batches = options.mode == Mode::fetch ? std::vector<PreparedBatch>() : prepare_batches(options);
+  std::deque<Worker> workers = TRY(connect_workers(options, topic, batches));
   (void)std::signal(SIGINT, [](int) { stop_requested = true; });
   if (options.pause) print_and_pause(options, "ready");
 

@@ -12,7 +12,8 @@ const std::string_view kUsage = R"(usage: broker_load MODE --port=N --topic=NAME
 Sends load to the broker at 127.0.0.1, checks every response, and prints one line of JSON.
 
 Modes:
-  produce   sends batches with acks=all, and measures the time until each response
+  produce   sends keyed records with headers, and measures the time until each response;
+            each connection is an idempotent producer with acks=all
   fetch     reads the topic from its start, and starts over at its end
   latency   produces at --rate, and measures the time until a waiting consumer has each batch;
             each connection has a partition and a consumer of its own
@@ -21,9 +22,9 @@ Options:
   --create=N                  first create the topic with N partitions, unless it exists
   --connections=N             (1)
   --threads=N                 (1)
-  --in-flight=N               produce requests per connection (1)
+  --in-flight=N               produce requests per connection, at most 5 (5)
   --partitions-per-request=N  (1) the connections share or cycle through all partitions of the topic
-  --record-bytes=N            of a record's value (100)
+  --record-bytes=N            of a value on average; sizes vary by up to half of that (100)
   --records-per-batch=N       (1)
   --fetch-bytes=N             per partition and fetch (1048576)
   --rate=N                    requests per second over all connections. Latency counts from the time at
@@ -50,7 +51,7 @@ constexpr IntegerOption kIntegerOptions[] = {
     {"--create", &Options::create, 0, 100'000},
     {"--connections", &Options::connections, 1, 25'000},
     {"--threads", &Options::threads, 1, 256},
-    {"--in-flight", &Options::in_flight, 1, 512},  // two pieces per request, within IOV_MAX
+    {"--in-flight", &Options::in_flight, 1, kMaxInFlight},
     {"--partitions-per-request", &Options::partitions_per_request, 1, 100'000},
     {"--record-bytes", &Options::record_bytes, 0, kMaxBatchBytes},
     {"--records-per-batch", &Options::records_per_batch, 1, 1'000'000},

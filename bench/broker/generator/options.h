@@ -12,6 +12,9 @@ namespace cordwood::bench {
 
 extern const std::string_view kUsage;
 
+// A broker remembers the last five batches of an idempotent producer, so clients allow no more than that.
+inline constexpr std::int64_t kMaxInFlight = 5;
+
 enum class Mode : std::uint8_t { produce, fetch, latency };
 
 struct Options {
@@ -21,7 +24,7 @@ struct Options {
   std::int64_t create = 0;
   std::int64_t connections = 1;
   std::int64_t threads = 1;
-  std::int64_t in_flight = 1;
+  std::int64_t in_flight = kMaxInFlight;
   std::int64_t partitions_per_request = 1;
   std::int64_t record_bytes = 100;
   std::int64_t records_per_batch = 1;

@@ -2,10 +2,13 @@
 
 #include <sys/uio.h>
 
-#include <climits>
+#include <string_view>
+#include <utility>
 
 namespace cordwood::bench {
 namespace {
+
+constexpr std::string_view kClientId = "broker-load";
 
 std::int32_t correlation_id(std::int64_t sequence) {
   return static_cast<std::int32_t>(sequence & INT32_MAX);
@@ -16,35 +19,39 @@ std::int32_t correlation_id(std::int64_t sequence) {
 Pipeline::Pipeline(net::UniqueFd socket, std::int64_t max_in_flight)
     : socket_(std::move(socket)), slots_(static_cast<std::size_t>(max_in_flight)) {}
 
-void Pipeline::enqueue(const Request& request, std::int64_t due_ns) {
-  Slot& next = slot(enqueued_);
-  store_be(next.head, 0, static_cast<std::int32_t>(sizeof next.head - 4 + request.rest.size()));
-  store_be(next.head, 4, request.api_key);
-  store_be(next.head, 6, request.version);
-  store_be(next.head, 8, correlation_id(enqueued_));
-  next.rest = request.rest;
-  next.due_ns = due_ns;
-  ++enqueued_;
+ByteWriter& Pipeline::begin_request(Api api, std::int64_t due_ns) {
+  slot(enqueued_).due_ns = due_ns;
+  ByteWriter& frame = slot(enqueued_).frame;
+  frame.clear();
+  frame.i32(0);  // the length
+  frame.i16(api.key);
+  frame.i16(api.version);
+  frame.i32(correlation_id(enqueued_));
+  frame.i16(kClientId.size());
+  frame.text(kClientId);
+  frame.u8(0);  // no tagged fields
+  return frame;
+}
+
+void Pipeline::end_request() {
+  ByteWriter& frame = slot(enqueued_++).frame;
+  frame.patch(0, static_cast<std::int32_t>(frame.size() - 4));
 }
 
 Result<void> Pipeline::write() {
   if (!has_unwritten()) return {};
-  iovec pieces[IOV_MAX];
+  iovec pieces[kMaxInFlight];
   msghdr message{.msg_iov = pieces};
-  std::size_t skip = partly_written_;
   for (std::int64_t sequence = written_; sequence < enqueued_; ++sequence) {
-    for (const BytesView piece : {BytesView(slot(sequence).head), slot(sequence).rest}) {
-      const std::size_t skipped = std::min(skip, piece.size());
-      skip -= skipped;
-      pieces[message.msg_iovlen++] = {const_cast<std::byte*>(piece.data()) + skipped, piece.size() - skipped};
-    }
+    const auto rest = slot(sequence).frame.mutable_view().subspan(sequence == written_ ? partly_written_ : 0);
+    pieces[message.msg_iovlen++] = {rest.data(), rest.size()};
   }
   const ssize_t count = ::sendmsg(fd(), &message, MSG_NOSIGNAL);
   if (count < 0 && (errno == EAGAIN || errno == EINTR)) return {};
   if (count < 0) return system_error("cannot write to the connection", errno);
   partly_written_ += static_cast<std::size_t>(count);
   for (; has_unwritten(); ++written_) {
-    const std::size_t size = sizeof(Slot::head) + slot(written_).rest.size();
+    const std::size_t size = slot(written_).frame.size();
     if (partly_written_ < size) break;
     partly_written_ -= size;
   }

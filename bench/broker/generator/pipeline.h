@@ -7,14 +7,13 @@
 
 #include "../framing.h"
 #include "net/unique_fd.h"
+#include "options.h"
 
 namespace cordwood::bench {
 
-// A request whose correlation id is still open. `rest` is the client id and all that follows it.
-struct Request {
-  std::int16_t api_key = 0;
-  std::int16_t version = 0;
-  BytesView rest;
+struct Api {
+  std::int16_t key = 0;
+  std::int16_t version = 0;  // must be flexible
 };
 
 // Thread safety: one thread.
@@ -22,10 +21,11 @@ class Pipeline {
  public:
   struct Response {
     std::int64_t sequence = 0;  // of its request, from 0
-    std::int64_t due_ns = 0;    // as given to enqueue()
+    std::int64_t due_ns = 0;    // as given to begin_request()
     BytesView body;             // after the correlation id; valid until the next read()
   };
 
+  // `max_in_flight` must not exceed kMaxInFlight.
   Pipeline(net::UniqueFd socket, std::int64_t max_in_flight);
 
   int fd() const { return socket_.get(); }
@@ -33,8 +33,10 @@ class Pipeline {
   bool is_full() const { return enqueued_ - received_ == std::ssize(slots_); }
   bool has_unwritten() const { return written_ < enqueued_; }
 
-  // The pipeline must not be full. The request's bytes are not copied, and must stay until its response has arrived.
-  void enqueue(const Request& request, std::int64_t due_ns);
+  // Writes a request's header, and returns the buffer to which the caller appends the body before end_request().
+  // The pipeline must not be full.
+  ByteWriter& begin_request(Api api, std::int64_t due_ns);
+  void end_request();
   // Writes as much as the socket takes, with one system call.
   Result<void> write();
   Result<void> read() { return frames_.read(fd()); }
@@ -43,8 +45,7 @@ class Pipeline {
 
  private:
   struct Slot {
-    std::byte head[12];  // length, API key, version and correlation id
-    BytesView rest;
+    ByteWriter frame;
     std::int64_t due_ns = 0;
   };
   Slot& slot(std::int64_t sequence) { return slots_[static_cast<std::size_t>(sequence) % slots_.size()]; }

@@ -7,6 +7,7 @@
 #include "../framing.h"
 #include "client/connection.h"
 #include "protocol/messages/create_topics.h"
+#include "protocol/messages/init_producer_id.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/metadata.h"
 
@@ -19,6 +20,8 @@ constexpr DurationMs kTimeout{120'000};
 constexpr std::int16_t kMetadataVersion = 12;
 constexpr std::int16_t kListOffsetsVersion = 7;
 constexpr std::int16_t kCreateTopicsVersion = 5;
+constexpr std::int16_t kInitProducerIdVersion = 4;
+constexpr int kRetryMs = 50;
 constexpr std::int64_t kLatest = -1;
 constexpr std::int64_t kEarliest = -2;
 // Below Kafka's listen backlog of 50. A connection attempt beyond the backlog is repeated only after a second.
@@ -97,12 +100,30 @@ Result<Topic> look_up_topic(const Options& options) {
   if (options.create == 0) return describe_topic(connection, options.topic);
   TRY(create_topic(connection, options));
   // Kafka opens the logs after it has responded.
-  constexpr int kRetryMs = 50;
   for (std::int64_t waited_ms = 0;; waited_ms += kRetryMs) {
     auto topic = describe_topic(connection, options.topic);
     if (topic || topic.error().code != Errc::not_found || waited_ms > kTimeout.value) return topic;
     ::poll(nullptr, 0, kRetryMs);
   }
+}
+
+Result<std::vector<ProducerIdentity>> init_producers(std::int64_t port, std::int64_t count) {
+  client::Connection connection = TRY(connect(port));
+  const protocol::InitProducerIdRequest request{.transaction_timeout_ms = INT32_MAX};
+  std::vector<ProducerIdentity> producers;
+  for (std::int64_t waited_ms = 0; std::ssize(producers) < count;) {
+    const auto response = TRY(connection.call<protocol::InitProducerIdResponse>(request, kInitProducerIdVersion));
+    if (response->error_code == ErrorCode::NONE) {
+      producers.push_back({response->producer_id, response->producer_epoch});
+    } else if (response->error_code == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS && waited_ms < kTimeout.value) {
+      // The broker is waiting for a block of ids.
+      ::poll(nullptr, 0, kRetryMs);
+      waited_ms += kRetryMs;
+    } else {
+      return Error{Errc::io, fmt::format("InitProducerId failed with {}", protocol::name_of(response->error_code))};
+    }
+  }
+  return producers;
 }
 
 Result<std::vector<net::UniqueFd>> open_connections(std::int64_t port, std::int64_t count) {

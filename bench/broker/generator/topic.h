@@ -7,6 +7,7 @@
 
 #include "base/result.h"
 #include "base/uuid.h"
+#include "batches.h"
 #include "net/unique_fd.h"
 #include "options.h"
 
@@ -22,6 +23,9 @@ struct Topic {
 
 // Creates the topic first if the options say so.
 Result<Topic> look_up_topic(const Options& options);
+
+// Sends InitProducerId `count` times.
+Result<std::vector<ProducerIdentity>> init_producers(std::int64_t port, std::int64_t count);
 
 // Returns non-blocking sockets, each of which the broker has already responded on.
 Result<std::vector<net::UniqueFd>> open_connections(std::int64_t port, std::int64_t count);

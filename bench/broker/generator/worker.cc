@@ -3,6 +3,8 @@
 #include <sys/epoll.h>
 #include <sys/prctl.h>
 
+#include <algorithm>
+
 namespace cordwood::bench {
 namespace {
 
@@ -15,16 +17,11 @@ constexpr int kMaxEvents = 64;
 
 }  // namespace
 
-void Worker::add(std::int64_t index, net::UniqueFd socket, std::unique_ptr<Client> client,
-                 std::int64_t bytes_per_request) {
+void Worker::add(std::int64_t index, net::UniqueFd socket, std::unique_ptr<Client> client) {
   Connection connection{Pipeline(std::move(socket), options_.in_flight), std::move(client), index};
   if (options_.requests > 0) connection.max_requests = share_of(options_.requests, options_.connections, index);
   if (options_.megabytes > 0) {
     connection.max_bytes = share_of(options_.megabytes * 1'000'000, options_.connections, index);
-    if (bytes_per_request > 0) {
-      const std::int64_t requests = (connection.max_bytes + bytes_per_request - 1) / bytes_per_request;
-      connection.max_requests = std::min(connection.max_requests, requests);
-    }
   }
   connections_.push_back(std::move(connection));
 }
@@ -59,7 +56,8 @@ Result<void> Worker::run(std::int64_t start_ns) {
 
 bool Worker::may_continue(const Connection& connection, std::int64_t due_ns) const {
   return due_ns < end_ns_ && connection.due < connection.max_requests &&
-         connection.counts.bytes < connection.max_bytes && !stop_.load(std::memory_order_relaxed);
+         std::max(connection.bytes_sent, connection.counts.bytes) < connection.max_bytes &&
+         !stop_.load(std::memory_order_relaxed);
 }
 
 Result<std::optional<std::int64_t>> Worker::release_due_requests() {
@@ -106,7 +104,9 @@ Result<void> Worker::send(Connection& connection) {
       ++connection.due;
       ++outstanding_;
     }
-    pipeline.enqueue(connection.client->request(sequence), due_ns);
+    Client& client = *connection.client;
+    connection.bytes_sent += client.write_request(sequence, pipeline.begin_request(client.api(), due_ns));
+    pipeline.end_request();
   }
   TRY(pipeline.write());
   if (pipeline.has_unwritten() == connection.awaits_writable) return {};

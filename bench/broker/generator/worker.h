@@ -29,9 +29,8 @@ class Worker {
   // No more requests become due once `stop` is set. Both arguments must outlive the worker.
   Worker(const Options& options, const std::atomic<bool>& stop) : options_(options), stop_(stop) {}
 
-  // `index` numbers the connections of all workers, and must increase from call to call. `bytes_per_request` is 0 if
-  // it is not known in advance.
-  void add(std::int64_t index, net::UniqueFd socket, std::unique_ptr<Client> client, std::int64_t bytes_per_request);
+  // `index` numbers the connections of all workers, and must increase from call to call.
+  void add(std::int64_t index, net::UniqueFd socket, std::unique_ptr<Client> client);
   // Adds the consumer that receives the batches of connection `index`.
   void add_tailing(std::int64_t index, net::UniqueFd socket, std::unique_ptr<Client> client);
 
@@ -47,7 +46,8 @@ class Worker {
     bool is_tailing = false;
     std::int64_t max_requests = INT64_MAX;
     std::int64_t max_bytes = INT64_MAX;
-    std::int64_t due = 0;  // requests so far, including those that wait for space in the pipeline
+    std::int64_t due = 0;         // requests so far, including those that wait for space in the pipeline
+    std::int64_t bytes_sent = 0;  // of batches
     Counts counts;
     bool awaits_writable = false;
   };

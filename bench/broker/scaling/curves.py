@@ -13,22 +13,21 @@ from ..charts import line_chart
 from ..load import Load, run_load
 from ..page import Page
 from ..peers import BARE, CORDWOOD, KAFKA, Peer
-from ..results import Figures, Results, divide
+from ..results import Figures, Results
 from ..session import Row, Session
 from .idle_clients import tail_one_partition, waiting_consumers
 
 COUNTS = (1, 100, 1_000, 10_000)
-RECORD_BYTES = (100, 1_000, 10_000, 100_000, 1_000_000)
+# The largest value is half as much again, which must fit message.max.bytes.
+RECORD_BYTES = (100, 1_000, 10_000, 100_000, 500_000)
 # Kafka would need minutes to create and delete 10,000 partitions.
 KAFKA_MAX_COUNT = 1_000
 ROUNDS = 3
 ROUND_SHARE = 0.3  # of --seconds
 WARM_UP_SHARE = 0.2  # of --warm-up, if the raw rows have warmed the JVM already
 MAX_MEGABYTES = 200  # that a round produces
-# A curve may rise by this factor, because more partitions and connections fit the processor's caches less well.
-MAX_GROWTH = 2
 
-PRODUCE = Load("produce", connections=10, in_flight=5, records_per_batch=10, megabytes=MAX_MEGABYTES)
+PRODUCE = Load("produce", connections=10, records_per_batch=10, megabytes=MAX_MEGABYTES)
 FETCH = Load("fetch", connections=10, fetch_bytes=4096)
 FILL_BATCHES = 8  # per partition, enough for whole fetches and for an entry in each index
 
@@ -73,7 +72,7 @@ def generated(load_at: Callable[[int], Load]) -> Measure:
 
 def produce_beside_waiting_fetches(peer: Peer, topic: str, connections: int, seconds: float) -> Figures:
     with waiting_consumers(peer, peer.kept_topic("empty", 1), connections - 1):
-        return run_load(peer, topic, Load("produce", records_per_batch=10, seconds=seconds))
+        return run_load(peer, topic, Load("produce", in_flight=1, records_per_batch=10, seconds=seconds))
 
 
 def fill_partitions(partitions: int) -> Load:
@@ -103,7 +102,9 @@ PARTITIONS = Axis(
             "produce-all",
             "produce to all partitions in each request",
             PER_BATCH,
-            generated(lambda count: Load("produce", partitions_per_request=count, megabytes=MAX_MEGABYTES)),
+            generated(
+                lambda count: Load("produce", in_flight=1, partitions_per_request=count, megabytes=MAX_MEGABYTES)
+            ),
             (CORDWOOD,),
         ),
         Curve(
@@ -177,7 +178,7 @@ def row_at(session: Session, axis: Axis, curve: Curve, point: int) -> Row:
 
 def run(session: Session) -> None:
     warm_up_rows = [row_at(session, PARTITIONS, curve, 100) for curve in PARTITIONS.curves]
-    session.warm_up("scaling", warm_up_rows, WARM_UP_SHARE if session.has_measured else 1)
+    session.warm_up("scaling", warm_up_rows, WARM_UP_SHARE if session.costs else 1)
     for axis in AXES:
         for point in axis.points:
             rows = [row_at(session, axis, curve, point) for curve in axis.curves]
@@ -198,19 +199,15 @@ def report(results: Results, page: Page) -> None:
             + [results.spread(axis.key(curve, point), CORDWOOD, curve.cost) for point in axis.points]
             for curve in axis.curves
         ]
-        page.table(block, [f"Cordwood, by {axis.label}", *(f"{point:,}" for point in axis.points)], rows)
+        page.show([f"Cordwood, by {axis.label}", *(f"{point:,}" for point in axis.points)], rows, block)
         for curve in axis.curves:
             costs = {
                 kind: [results.median(axis.key(curve, point), kind, curve.cost) for point in axis.points]
                 for kind in curve.kinds
             }
-            page.target(
-                f"{curve.title}: cost at {axis.points[-1]:,} {axis.label} over the lowest cost",
-                divide(costs[CORDWOOD][-1], min(filter(None, costs[CORDWOOD]), default=None)),
-                at_most=MAX_GROWTH,
-            )
             if len(curve.kinds) > 1:
                 title = curve.title[0].upper() + curve.title[1:]
                 series = {kind: list(zip(axis.points, values, strict=True)) for kind, values in costs.items()}
-                chart = line_chart(title, axis.label, UNITS[curve.cost], series)
+                has_all_peers = all(any(values) for values in costs.values())
+                chart = line_chart(title, axis.label, UNITS[curve.cost], series) if has_all_peers else None
                 page.chart(block, f"{block}-{curve.name}", f"{title}: {UNITS[curve.cost]} by {axis.label}", chart)

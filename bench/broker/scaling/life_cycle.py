@@ -25,7 +25,7 @@ PARTITIONS = 10_000
 SMOKE_PARTITIONS = 100
 # As long as the interval of the high watermark checkpoint, the most expensive of the frequent tasks.
 IDLE_SECONDS = 5
-MAX_START_SECONDS = 2
+STOP_AIM_SECONDS = 5  # `docker stop` waits ten
 STEPS = (
     (CRASH, "create_s", "create the topic, seconds"),
     (CRASH, "start_after_kill_s", "start after `kill -9`, seconds"),
@@ -133,15 +133,15 @@ def restart_and_crash(session: Session, name: str) -> Figures:
 
 def run(session: Session) -> None:
     # The second row has one round, because its stop and its cleanup take long.
-    for key, one_round, rounds in ((CRASH, first_crash, 3), (RESTART, restart_and_crash, 1)):
+    rows = ((CRASH, first_crash, "start_after_kill_s", 3), (RESTART, restart_and_crash, "stop_s", 1))
+    for key, one_round, cost, rounds in rows:
         if session.selects(key):
             turns = {name: functools.partial(one_round, session, name) for name in session.names([CORDWOOD])}
-            session.take_turns(key, turns, "start_after_kill_s", rounds)
+            session.take_turns(key, turns, cost, rounds)
 
 
 def report(results: Results, page: Page) -> None:
     rows: list[list[Cell]] = [[title, results.spread(key, CORDWOOD, figure)] for key, figure, title in STEPS]
-    page.table("scaling-life-cycle", [f"{PARTITIONS:,} partitions with records", "Cordwood"], rows)
-    for key, figure, title in STEPS:
-        if figure == "start_after_kill_s":
-            page.target(title, results.median(key, CORDWOOD, figure), at_most=MAX_START_SECONDS)
+    page.show([f"{PARTITIONS:,} partitions with records", "Cordwood"], rows, "scaling-life-cycle")
+    stop_seconds = results.median(RESTART, CORDWOOD, "stop_s")
+    page.aim(f"seconds for a clean stop with {PARTITIONS:,} partitions", stop_seconds, at_most=STOP_AIM_SECONDS)
