@@ -36,7 +36,6 @@ UPWARD_INCLUDES = {
     ("storage/recovery/unfinished_files.cc", "storage/check/finished_directory.h"),
     ("storage/log/partition_log.cc", "storage/cleaner/cleanable.h"),
     ("storage/log/maintenance/cleaner_access.cc", "storage/cleaner/cleanable.h"),
-    ("broker/metadata/controller/adoption_survey.cc", "broker/groups/coordinator.h"),
 }
 
 # The start of an out-of-line method definition. The group is the outermost class.

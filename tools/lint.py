@@ -61,7 +61,7 @@ RESTRICTED = [
     ("inspector/", "broker/broker.h", ("inspector/demos/",), "use broker/view.h or broker/maintenance.h"),
     ("inspector/", "broker/local_connection.h", ("inspector/demos/",), "use broker/view.h or broker/maintenance.h"),
     ("", "broker/handlers/", ("broker/",), "send a request"),
-    ("", "broker/pipeline/request_", ("broker/pipeline/", "broker/broker.cc", "broker/exchange.cc"), "use the Exchange"),
+    ("", "broker/pipeline/request_", ("broker/pipeline/", "broker/broker.cc"), "use the Exchange"),
 ]
 
 # (pattern, folders where it is allowed, what to use instead)

@@ -1,34 +1,38 @@
 #include "broker/broker.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/cpus.h"
 #include "base/io_pool.h"
 #include "base/metrics/registry.h"
+#include "broker/api/request_limits.h"
 #include "broker/cluster/cluster_member.h"
-#include "broker/configs/cleaner_options.h"
-#include "broker/configs/cluster_settings.h"
-#include "broker/lifecycle/memory_settings.h"
+#include "broker/common/advertised_address.h"
+#include "broker/common/service_environment.h"
+#include "broker/common/worker_executor.h"
 #include "broker/configs/topic_configs.h"
-#include "broker/replication/fetch_session.h"
 #include "broker/groups/coordinator.h"
-#include "broker/handlers/request_limits.h"
 #include "broker/handlers/scratch.h"
 #include "broker/lifecycle/failure_monitor.h"
+#include "broker/lifecycle/memory_settings.h"
 #include "broker/lifecycle/single_node.h"
-#include "broker/lifecycle/worker_executor.h"
+#include "broker/lifecycle/start_settings.h"
 #include "broker/pipeline/request_pipeline.h"
 #include "broker/preflight/preflight.h"
+#include "broker/replication/delayed_operation.h"
+#include "broker/replication/fetch_session.h"
+#include "broker/replication/local_marker_channel.h"
+#include "broker/replication/partition_flusher.h"
+#include "broker/role/topic_creator.h"
+#include "broker/security/security.h"
+#include "broker/share_fetch/dependencies.h"
 #include "broker/share_fetch/manager.h"
 #include "broker/share_state/coordinator.h"
 #include "broker/telemetry/client_metrics.h"
 #include "broker/transactions/coordinator.h"
 #include "broker/transactions/producer_ids.h"
-#include "broker/replication/delayed_operation.h"
-#include "broker/replication/local_marker_channel.h"
-#include "broker/security/security.h"
-#include "broker/storage_errors.h"
 #include "protocol/header.h"
 
 namespace cordwood::broker {
@@ -36,36 +40,6 @@ namespace {
 
 // The default of Kafka's num.io.threads.
 constexpr std::size_t kMaxIoThreads = 8;
-
-storage::LogManagerOptions log_manager_options(const Config& config) {
-  storage::LogManagerOptions options;
-  options.log_dirs = config.log_dirs;
-  options.recovery_threads_per_dir = config.num_recovery_threads_per_data_dir;
-  options.recovery_point_checkpoint_interval = config.log_flush_offset_checkpoint_interval_ms;
-  options.log_start_checkpoint_interval = config.log_flush_start_offset_checkpoint_interval_ms;
-  options.high_watermark_checkpoint_interval = config.replica_high_watermark_checkpoint_interval_ms;
-  options.producer_expiration_check_interval = config.producer_id_expiration_check_interval_ms;
-  options.flush_scheduler_interval = config.log_flush_scheduler_interval_ms;
-  options.retention_check_interval = config.log_retention_check_interval_ms;
-  options.initial_task_delay = config.log_initial_task_delay_ms;
-  options.min_free = config.min_free_bytes;
-  options.scrub_bytes_per_second = config.scrub_bytes_per_second;
-  options.producer.expiration_ms = config.producer_id_expiration_ms;
-  options.cleaner = configs::make_cleaner_options(config, metadata::Image{});
-  return options;
-}
-
-// A program may have filled in the listeners itself.
-Result<void> check_security_protocols(const Config& config) {
-  std::vector<ListenerAddress> listeners = config.advertised_listeners.value_or(std::vector<ListenerAddress>());
-  listeners.insert(listeners.end(), config.listeners.begin(), config.listeners.end());
-  listeners.push_back(config.controller_listener);
-  for (const ListenerAddress& listener : listeners) {
-    if (listener.protocol.empty() || protocol::parse_security_protocol(listener.protocol)) continue;
-    return Error{Errc::invalid, "listener " + listener.name + " has the unknown security protocol " + listener.protocol};
-  }
-  return {};
-}
 
 }  // namespace
 
@@ -87,8 +61,7 @@ Broker::~Broker() {
 
 Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environment, Config config,
                                               StartOptions options) {
-  if (config.log_dirs.empty()) return Error{Errc::invalid, "log.dirs is empty; set it to at least one directory"};
-  TRY(check_security_protocols(config));
+  TRY(check_start_settings(config));
   if (!environment.memory) environment.memory = TRY(memory_budget_for(config));
   std::shared_ptr<const metadata::Image> stored_image = TRY(preflight::examine_for_start(environment, config)).image;
   std::unique_ptr<Broker> broker(new Broker(environment, std::move(config)));
@@ -98,8 +71,8 @@ Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environmen
   // Before the logs, so that an unusable key store leaves the directories untouched.
   TRY(broker->open_security(options, stored_image.get()));
   stored_image.reset();
-  TRY(broker->open_logs(options));
   TRY(broker->open_role(options));
+  broker->create_partitions();
   broker->create_services();
   TRY(broker->role_->start(std::move(options)));
   return broker;
@@ -109,15 +82,6 @@ Result<void> Broker::open_security(const StartOptions& options, const metadata::
   security_ = TRY(Security::open(config_, {*environment_.fs, clock(), logger()}, *metrics_registry_, *io_pool_,
                                  {stored_image, options.serves_clients, options.authorizer, options.throttle}));
   pipeline_ = std::make_unique<RequestPipeline>(clock(), *metrics_registry_, security_->authorizer(), security_->throttle());
-  return {};
-}
-
-Result<void> Broker::open_logs(const StartOptions& options) {
-  storage::LogManagerOptions log_options = log_manager_options(config_);
-  if (options.max_open_segments) log_options.max_open_segments = *options.max_open_segments;
-  log_options.uses_threads = options.background_executor == nullptr;
-  log_options.defers_directories = config_.is_cluster_member;
-  logs_ = TRY(storage::LogManager::open(environment_, std::move(log_options)));
   return {};
 }
 
@@ -131,52 +95,77 @@ void Broker::start_executors(const StartOptions& options) {
                                             : std::make_unique<IoPool>(*timers_, kMaxIoThreads);
 }
 
+// The only place that chooses between the roles.
 Result<void> Broker::open_role(const StartOptions& options) {
-  if (!config_.is_cluster_member) {
+  const bool is_member = is_cluster_member();
+  storage::LogManagerOptions log_options = log_manager_options(config_);
+  if (options.max_open_segments) log_options.max_open_segments = *options.max_open_segments;
+  log_options.uses_threads = options.background_executor == nullptr;
+  log_options.defers_directories = is_member;
+  logs_ = TRY(storage::LogManager::open(environment_, std::move(log_options)));
+  if (!is_member) {
     std::unique_ptr<SingleNode> node = TRY(SingleNode::open(*this));
     single_node_ = node.get();
+    cluster_role_ = &node->cluster_role();
     role_ = std::move(node);
   } else if (options.network == nullptr) {
     return Error{Errc::invalid, "a broker with process.roles=broker needs a network to reach its cluster"};
   } else {
     std::unique_ptr<ClusterMember> member = TRY(ClusterMember::open(*this, *options.network));
     member_ = member.get();
+    cluster_role_ = &member->cluster_role();
     role_ = std::move(member);
   }
   metadata_source_ = &role_->metadata_source();
+  service_environment_ = std::make_unique<ServiceEnvironment>(ServiceEnvironment{
+      config_, clock(), random(), logger(), memory(), *metrics_registry_, *timers_, *io_pool_, *metadata_source_});
   return {};
 }
 
-void Broker::create_services() {
-  fetch_sessions_ = std::make_unique<FetchSessionCache>(
-      static_cast<std::size_t>(std::max(0, config_.max_incremental_fetch_session_cache_slots)), random(), clock());
-  fetch_sessions_->limit_memory({memory().sessions().value / 8 * 3});
-  delayed_operations_ = std::make_unique<DelayedOperations>();
-  scratch_ = std::make_unique<HandlerScratch>(*io_pool_, memory());
-  scratch_->max_whole_batch = max_whole_batch_on_loop(
-      memory().total(), config_.num_network_threads > 0 ? config_.num_network_threads : available_cpus());
-  if (shared_executor_ != nullptr) scratch_->worker.use_executor(*background_);
-  group_commit_ = shared_executor_ != nullptr ? std::make_unique<storage::GroupCommit>(*background_)
-                                              : std::make_unique<storage::GroupCommit>();
-  log_mover_ = role_->make_log_mover();
+void Broker::create_partitions() {
+  using Deployment = PartitionTable::Deployment;
   partitions_ = std::make_unique<PartitionTable>(
       config_.node_id, *logs_,
       [this](const metadata::Image& image, const std::string& topic) {
         return configs::make_log_config(config_, image, topic);
       },
-      logger(), is_cluster_member() ? PartitionTable::Deployment::cluster_member : PartitionTable::Deployment::single_node);
+      logger(), cluster_role_->repairs_replicas() ? Deployment::cluster_member : Deployment::single_node);
+  log_failures_ = std::make_unique<LogFailures>(*logs_, [this] { notice_failed_directories(); });
+  group_commit_ = shared_executor_ != nullptr ? std::make_unique<storage::GroupCommit>(*background_)
+                                              : std::make_unique<storage::GroupCommit>();
+  flusher_ = std::make_unique<PartitionFlusher>(*group_commit_, *log_failures_);
+  log_mover_ = role_->make_log_mover();
+}
+
+// Each service gets only parts that were created before it.
+void Broker::create_services() {
+  const ServiceEnvironment& env = *service_environment_;
+  ClusterRole& role = *cluster_role_;
+  fetch_sessions_ = std::make_unique<FetchSessionCache>(
+      static_cast<std::size_t>(std::max(0, config_.max_incremental_fetch_session_cache_slots)), random(), clock());
+  fetch_sessions_->limit_memory({memory().sessions().value / 8 * 3});
+  scratch_ = std::make_unique<HandlerScratch>(*io_pool_, memory());
+  scratch_->max_whole_batch = max_whole_batch_on_loop(
+      memory().total(), config_.num_network_threads > 0 ? config_.num_network_threads : available_cpus());
+  if (shared_executor_ != nullptr) scratch_->worker.use_executor(*background_);
+  delayed_operations_ = std::make_unique<DelayedOperations>();
   producer_ids_ = std::make_unique<ProducerIdAllocator>(
       [this](std::function<void(Result<ProducerIdAllocator::Block>)> done) { role_->allocate_producer_ids(std::move(done)); });
-  share_coordinator_ = std::make_shared<share_state::Coordinator>(*this);
-  share_partitions_ = std::make_shared<share_fetch::Manager>(*this);
-  client_metrics_ = std::make_shared<telemetry::ClientMetrics>(*this);
-  groups_ = std::make_unique<groups::Coordinator>(*this);
+  topic_creator_ = std::make_unique<TopicCreator>(env, role);
+  client_metrics_ = std::make_shared<telemetry::ClientMetrics>(env);
+  share_coordinator_ =
+      std::make_shared<share_state::Coordinator>(env, role, *partitions_, *flusher_, *log_failures_, *topic_creator_);
+  share_partitions_ = std::make_shared<share_fetch::Manager>(share_fetch::Dependencies{
+      env, role, *partitions_, *log_failures_, *share_coordinator_, *delayed_operations_, security_->quotas()});
+  groups_ = std::make_unique<groups::Coordinator>(env, role, *partitions_, *flusher_, *share_coordinator_);
   marker_channel_ = std::make_shared<LocalMarkerChannel>(
-      *this, [this](PartitionId partition, const TxnMarker& marker, LocalMarkerChannel::PartitionDone done) {
-        groups_->complete_transaction(partition, marker, std::move(done));
-      });
-  transactions_ = std::make_shared<transactions::Coordinator>(*this);
+      env, *partitions_, *flusher_, *log_failures_,
+      std::bind_front(&groups::Coordinator::complete_transaction, groups_.get()));
+  transactions_ =
+      std::make_shared<transactions::Coordinator>(env, role, *partitions_, *flusher_, *marker_channel_, *producer_ids_);
 }
+
+bool Broker::verifies_transactions() const { return transactions_->is_enabled(); }
 
 transactions::VerificationChannel& Broker::verification_channel() { return *transactions_; }
 
@@ -252,51 +241,22 @@ void Broker::disconnected(const protocol::Peer& peer) {
 }
 
 std::pair<std::string, std::int32_t> Broker::advertised_for(const protocol::Peer& peer) const {
-  if (config_.advertised_listeners) {
-    for (const ListenerAddress& listener : *config_.advertised_listeners) {
-      if (listener.name != peer.listener_name) continue;
-      return {configs::is_wildcard_host(listener.host) ? peer.local_host : listener.host, listener.port};
-    }
-  }
-  // As in Kafka, a listener's host is advertised as it is written.
-  for (const ListenerAddress& listener : config_.listeners) {
-    if (listener.name == peer.listener_name && !configs::is_wildcard_host(listener.host)) return {listener.host, peer.local_port};
-  }
-  // Where it reached us once it reaches us again.
-  return {peer.local_host, peer.local_port};
+  return advertised_address(config_, peer);
 }
 
 storage::LogConfig Broker::log_config(const std::string& topic) const {
   return configs::make_log_config(config_, *image(), topic);
 }
 
-void Broker::log_failed(const storage::PartitionLog& log, const Error& error) {
-  if (takes_directory_offline(error.code)) {
-    logs_->mark_offline(io::Path(io::parent_of(log.directory())), error);
-  } else if (error.code != Errc::closed) {
-    return;
-  }
-  notice_failed_directories();
-}
+void Broker::log_failed(const storage::PartitionLog& log, const Error& error) { log_failures_->report(log, error); }
 
 void Broker::when_flushed(std::shared_ptr<Partition> partition, Executor& loop,
                           std::function<void(const Result<void>&)> then) {
-  when_flushed(std::move(partition), [&loop, then = std::move(then)](const Result<void>& flushed) mutable {
-    loop.post([then = std::move(then), flushed] { then(flushed); });
-  });
+  flusher_->when_flushed(std::move(partition), loop, std::move(then));
 }
 
 void Broker::when_flushed(std::shared_ptr<Partition> partition, std::function<void(const Result<void>&)> then) {
-  std::shared_ptr<storage::PartitionLog> log = partition->log();
-  group_commit_->when_flushed(
-      log, [this, partition = std::move(partition), then = std::move(then)](const Result<void>& flushed) {
-        if (flushed) {
-          partition->on_flushed();
-        } else {
-          log_failed(*partition->log(), flushed.error());
-        }
-        then(flushed);
-      });
+  flusher_->when_flushed(std::move(partition), std::move(then));
 }
 
 void Broker::on_fatal(std::function<void(const std::string& why)> stop) { failures_->on_fatal(stop); }

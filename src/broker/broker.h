@@ -1,5 +1,7 @@
 // broker/broker.h — a whole broker as an object: made from options, a FileSystem and a Clock; no globals, no signals, no
 // exit(). A program may hold several. (PosixFileSystem does install a SIGBUS handler: io/mapping_guard.h.)
+//
+// Broker builds, starts and stops its parts, and hands them to the handlers. The parts do not know it.
 #pragma once
 
 #include <array>
@@ -56,12 +58,15 @@ class Coordinator;
 class VerificationChannel;
 }
 class ClusterMember;
+class ClusterRole;
 class DelayedOperations;
 class FailureMonitor;
 class FetchSessionCache;
 class IsrManager;
 class LocalMarkerChannel;
+class LogFailures;
 class MarkerChannel;
+class PartitionFlusher;
 class ProducerIdAllocator;
 class ReplicaFetchers;
 class ReplicationQuotas;
@@ -69,8 +74,10 @@ class Role;
 class Security;
 class SingleNode;
 class Throttle;
+class TopicCreator;
 class WorkerExecutor;
 struct HandlerScratch;
+struct ServiceEnvironment;
 using ParkedFetches = DelayedOperations;  // an older name
 
 class Broker {
@@ -88,7 +95,7 @@ class Broker {
     Executor* timer_executor = nullptr;
     Executor* io_executor = nullptr;
     std::shared_ptr<const Authorizer> authorizer;  // broker/authorizer.h; takes the place of authorizer.class.name
-    std::shared_ptr<Throttle> throttle;            // broker/pipeline/throttle.h; applies in addition to the quotas
+    std::shared_ptr<Throttle> throttle;            // broker/api/throttle.h; applies in addition to the quotas
     // How a cluster member reaches other nodes; it cannot start without. It must outlive the broker.
     protocol::Network* network = nullptr;
     // If set, all other work that has threads of its own runs here: background(), the metadata thread of a cluster
@@ -143,7 +150,14 @@ class Broker {
   const storage::LogEnvironment& environment() const { return environment_; }
   const MemoryBudget& memory() const { return *environment_.memory; }
   storage::LogManager& logs() { return *logs_; }
+  // For reports. Code that depends on a difference between the roles asks cluster_role().
   bool is_cluster_member() const { return config_.is_cluster_member; }
+  // Internal: these five types are not installed.
+  const ServiceEnvironment& service_environment() const { return *service_environment_; }
+  ClusterRole& cluster_role() const { return *cluster_role_; }
+  LogFailures& log_failures() { return *log_failures_; }
+  PartitionFlusher& flusher() { return *flusher_; }
+  TopicCreator& topic_creator() { return *topic_creator_; }
   metadata::MetadataSource& metadata_source() const { return *metadata_source_; }
   std::shared_ptr<const metadata::Image> image() const { return metadata_source_->image(); }
   // Of the current registration; -1 before the first.
@@ -170,7 +184,7 @@ class Broker {
   transactions::VerificationChannel& verification_channel();
   MarkerChannel& marker_channel();
   // The current value of transaction.partition.verification.enable. It takes no lock.
-  bool verifies_transactions() const { return verifies_transactions_; }
+  bool verifies_transactions() const;
   FetchSessionCache& fetch_sessions() { return *fetch_sessions_; }
   ProducerIdAllocator& producer_ids() { return *producer_ids_; }
   storage::LogMover& log_mover() { return *log_mover_; }
@@ -210,9 +224,9 @@ class Broker {
 
   Broker(storage::LogEnvironment environment, Config config);
   Result<void> open_security(const StartOptions& options, const metadata::Image* stored_image);
-  Result<void> open_logs(const StartOptions& options);
   void start_executors(const StartOptions& options);
   Result<void> open_role(const StartOptions& options);
+  void create_partitions();
   void create_services();
   void stop_disk_work();
   void notice_failed_directories();
@@ -232,11 +246,17 @@ class Broker {
   std::unique_ptr<IoPool> io_pool_;
   std::shared_ptr<Security> security_;
   std::unique_ptr<storage::LogManager> logs_;
+  std::unique_ptr<ServiceEnvironment> service_environment_;
   std::unique_ptr<Role> role_;
   SingleNode* single_node_ = nullptr;  // role_ is one of these two
   ClusterMember* member_ = nullptr;
+  ClusterRole* cluster_role_ = nullptr;  // role_ owns these two
   metadata::MetadataSource* metadata_source_ = nullptr;
   std::unique_ptr<PartitionTable> partitions_;
+  std::unique_ptr<LogFailures> log_failures_;
+  std::unique_ptr<storage::GroupCommit> group_commit_;
+  std::unique_ptr<PartitionFlusher> flusher_;
+  std::unique_ptr<TopicCreator> topic_creator_;
   std::unique_ptr<FetchSessionCache> fetch_sessions_;
   std::unique_ptr<ProducerIdAllocator> producer_ids_;
   std::unique_ptr<HandlerScratch> scratch_;
@@ -247,9 +267,7 @@ class Broker {
   std::unique_ptr<groups::Coordinator> groups_;
   std::shared_ptr<LocalMarkerChannel> marker_channel_;
   std::shared_ptr<transactions::Coordinator> transactions_;
-  std::unique_ptr<storage::GroupCommit> group_commit_;
   std::unique_ptr<storage::LogMover> log_mover_;
-  std::atomic<bool> verifies_transactions_ = true;
   std::atomic<bool> shut_down_ = false;
 };
 

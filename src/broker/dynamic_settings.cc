@@ -13,10 +13,10 @@
 #include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
 #include "broker/configs/security/dynamic_placeholders.h"
+#include "broker/configs/security/listener_settings.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
 #include "broker/configs/topic_config_keys.h"
-#include "broker/security/listener_settings.h"
 #include "storage/text_number.h"
 
 namespace cordwood::broker {

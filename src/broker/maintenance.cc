@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "broker/broker.h"
-#include "broker/replication_health.h"
+#include "broker/role/cluster_role.h"
 
 namespace cordwood::broker {
 namespace {
@@ -20,7 +20,7 @@ std::invoke_result_t<Work, storage::PartitionLog&> maintain_log(Broker& broker, 
     }
     const auto image = broker.image();
     const metadata::PartitionState* state = image->partition(name);
-    if (broker.is_cluster_member() && state != nullptr && !is_replica(*state, broker.config().node_id)) {
+    if (state != nullptr && !broker.cluster_role().expects_replica(*state)) {
       return Error{Errc::not_found, fmt::format("this broker has no replica of {}", name.to_string())};
     }
     return Error{Errc::not_found, fmt::format("partition {} does not exist", name.to_string())};

@@ -17,12 +17,14 @@ namespace cordwood::broker {
 
 class Broker;
 
+// The CreateTopics entry of an automatic creation of `name`: defaults of the broker, or an internal topic's own settings.
+protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const std::string& name);
+
+// For released programs (compat/). The broker uses role/topic_creator.h and role/cluster_role.h.
+
 // What topic decisions need of this broker. Valid while the broker is. Only for a single node.
 metadata::TopicRules topic_rules(Broker& broker, metadata::PartitionGate gate);
 inline metadata::TopicRules topic_rules(Broker& broker) { return topic_rules(broker, nullptr); }
-
-// The CreateTopics entry of an automatic creation of `name`: defaults of the broker, or an internal topic's own settings.
-protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const std::string& name);
 
 // Creates the topic unless it is there. `done` runs on the controller's thread, or never when the broker goes first, with
 // NONE when the topic exists now and its partitions are led; else with what kept it from being made. On a cluster

@@ -8,6 +8,7 @@
 #include "base/types.h"
 #include "broker/config.h"
 #include "broker/replication_health.h"
+#include "broker/role/cluster_role.h"
 #include "storage/manager/maintenance/log_scrubber.h"
 
 namespace cordwood::broker {
@@ -20,7 +21,7 @@ void add_log_to_totals(const storage::PartitionLog& log, TopicTotals& topic) {
 
 // A follower is available while its log is online and its partition has a leader.
 bool is_available(const View& view, const metadata::Image& image, const Partition& partition) {
-  if (!view.config().is_cluster_member) return partition.leadership().is_leader;
+  if (!view.role().has_followers()) return partition.leadership().is_leader;
   const metadata::PartitionState* state = image.partition(partition.name());
   return state != nullptr && state->leader && is_replica(*state, view.config().node_id) &&
          partition.check_replica(-1) == protocol::ErrorCode::NONE;
@@ -63,9 +64,8 @@ std::vector<TopicTotals> topic_totals(const View& view) {
     const auto partitions = static_cast<std::int64_t>(state->partitions.size());
     // Each partition counts as a problem until it is found to be healthy.
     topics.push_back({.name = name, .topic_id = state->id, .partitions = partitions, .problems = partitions});
-    if (!view.config().is_cluster_member) continue;
     for (const auto& [id, partition] : state->partitions) {
-      if (is_replica(partition, view.config().node_id)) continue;
+      if (view.role().expects_replica(partition)) continue;
       ++topics.back().remote_partitions;
       if (partition.leader) --topics.back().problems;
     }

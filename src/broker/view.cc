@@ -3,17 +3,18 @@
 #include <algorithm>
 #include <map>
 
+#include "broker/api/served_apis.h"
 #include "broker/broker.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/coordinator/runtime.h"
 #include "broker/groups/coordinator.h"
 #include "broker/groups/group_shard.h"
-#include "broker/handlers/api_table.h"
 #include "broker/metadata/observer/active_controller.h"
 #include "broker/metadata/observer/metadata_observer.h"
 #include "broker/replication/follower/replica_fetchers.h"
 #include "broker/replication/leader/isr_manager.h"
 #include "broker/replication/repair/replica_healer.h"
+#include "broker/role/cluster_role.h"
 #include "broker/share_fetch/manager.h"
 #include "broker/share_state/coordinator.h"
 #include "broker/share_state/state_shard.h"
@@ -42,6 +43,7 @@ CoordinatorStatus status_of_shards(const coordinator::ShardTable& shards) {
 
 const Config& View::config() const { return broker_.config(); }
 std::shared_ptr<const metadata::Image> View::image() const { return broker_.image(); }
+const ClusterRole& View::role() const { return broker_.cluster_role(); }
 const std::string& View::cluster_id() const { return broker_.metadata_source().cluster_id(); }
 std::vector<std::shared_ptr<Partition>> View::partitions() const { return broker_.partitions().all(); }
 std::shared_ptr<Partition> View::find(const TopicPartition& partition) const { return broker_.partitions().find(partition); }
@@ -123,17 +125,17 @@ CoordinatorStatus View::transaction_coordinator_status() const {
 }
 
 IsrChanges View::isr_changes() const {
-  if (!broker_.is_cluster_member()) return {};
+  if (!role().has_followers()) return {};
   const IsrManager::Counters counters = broker_.isr_manager().counters();
   return {counters.shrinks, counters.expands, counters.failed_updates};
 }
 
 FollowerTotals View::follower_totals() const {
-  return broker_.is_cluster_member() ? broker_.replica_fetchers().totals() : FollowerTotals();
+  return role().has_followers() ? broker_.replica_fetchers().totals() : FollowerTotals();
 }
 
 std::vector<FollowerStatus> View::followers() const {
-  return broker_.is_cluster_member() ? broker_.replica_fetchers().status().partitions : std::vector<FollowerStatus>();
+  return role().has_followers() ? broker_.replica_fetchers().status().partitions : std::vector<FollowerStatus>();
 }
 
 QuorumStatus View::quorum() const {

@@ -19,6 +19,7 @@
 #include "base/types.h"
 #include "broker/configs/config_entry.h"
 #include "broker/groups/group_type.h"
+#include "broker/groups/group_view.h"
 #include "broker/metadata/image.h"
 #include "broker/replication/follower/follower_status.h"
 #include "broker/replication/partition.h"
@@ -36,18 +37,10 @@ struct ScrubStatus;
 namespace cordwood::broker {
 
 class Broker;
+class ClusterRole;
 struct Config;
 struct RepairStatus;
 struct TrafficTotals;
-namespace groups::consumer {
-class Group;
-}
-namespace groups::share {
-class Group;
-}
-namespace groups::streams {
-class Group;
-}
 namespace share_fetch {
 struct WindowView;
 }
@@ -55,62 +48,6 @@ namespace share_state {
 struct Key;
 struct PartitionState;
 }
-
-struct MemberView {
-  std::string id;
-  std::optional<std::string> instance_id;
-  std::string client_id;
-  std::string client_host;  // "/127.0.0.1"
-  ByteVector assignment;    // in the form of its protocol
-};
-
-struct OffsetView {
-  TopicPartition partition;
-  Offset committed;
-  std::string metadata;
-  TimestampMs committed_at;
-};
-
-// An offset that a transaction has committed. It takes effect when the transaction commits.
-struct PendingOffsetView {
-  TopicPartition partition;
-  Offset offset;
-  ProducerId producer_id;
-};
-
-struct GroupView {
-  std::string id;
-  std::string state;  // "Stable"
-  std::string protocol_type;
-  std::optional<std::string> protocol;
-  std::int32_t generation = 0;
-  std::optional<std::string> leader;
-  std::size_t member_count = 0;
-  std::vector<MemberView> members;   // left out of a list of all
-  std::vector<OffsetView> offsets;   // by topic and partition
-  GroupType type = GroupType::classic;
-  std::vector<PendingOffsetView> pending_offsets;  // by topic and partition
-  // A copy of a group of type `consumer`, with its assignments. Null in a list of all groups.
-  std::shared_ptr<const groups::consumer::Group> consumer_group;
-  // The same for the types `share` and `streams`.
-  std::shared_ptr<const groups::share::Group> share_group;
-  std::shared_ptr<const groups::streams::Group> streams_group;
-};
-
-// Where a group stands in one partition.
-struct CommittedView {
-  std::string group;
-  Offset committed;
-  TimestampMs committed_at;
-};
-
-// Where a group stands in the partitions of one topic. It is valid only during the call that receives it.
-struct GroupPositions {
-  const std::string& group;
-  const std::string& topic;
-  bool has_members = false;
-  std::span<const std::pair<PartitionId, Offset>> offsets;  // committed, and never negative
-};
 
 struct GroupCount {
   GroupType type = GroupType::classic;
@@ -149,6 +86,7 @@ class View {
   explicit View(Broker& broker) : broker_(broker) {}
 
   const Config& config() const;
+  const ClusterRole& role() const;  // internal: the type is not installed
   std::shared_ptr<const metadata::Image> image() const;
   const std::string& cluster_id() const;
 

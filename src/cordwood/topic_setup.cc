@@ -10,7 +10,7 @@
 
 #include "broker/configs/alter_configs.h"
 #include "broker/metadata/topic_name.h"
-#include "broker/topic_creation.h"
+#include "broker/role/single_node_role.h"
 
 namespace cordwood::embedding {
 namespace {
@@ -35,7 +35,8 @@ Result<MetadataRecords> decide_creation(broker::Broker& broker, const metadata::
     setting.name = name;
     setting.value = value;
   }
-  metadata::CreateTopicsDecision decision = metadata::decide_create_topics(image, {request}, topic_rules(broker));
+  const metadata::TopicRules rules = own_topic_rules(broker.config(), broker.environment(), broker.controller());
+  metadata::CreateTopicsDecision decision = metadata::decide_create_topics(image, {request}, rules);
   TRY(check_accepted(topic.name, decision.topics.front().refusal));
   return std::move(decision.records);
 }

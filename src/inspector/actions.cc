@@ -8,6 +8,7 @@
 
 #include "broker/config.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/role/cluster_role.h"
 #include "client/admin/configs.h"
 #include "client/admin/groups.h"
 #include "client/producer/producer.h"
@@ -258,8 +259,9 @@ Result<api::Done> Actions::reset_offsets(Source& source, const api::ResetOffsets
   QuietListener listener;
   client::Cluster cluster(TRY(cluster_options()), clock_, listener);
   client::Groups groups(cluster, [](const std::string&) {});
-  const ReadableRanges ranges = TRY(view_.config().is_cluster_member ? ranges_at_leaders(groups, partitions, cluster.deadline())
-                                                                     : local_ranges(view_, partitions));
+  const ReadableRanges ranges =
+      TRY(view_.role().has_other_brokers() ? ranges_at_leaders(groups, partitions, cluster.deadline())
+                                           : local_ranges(view_, partitions));
   std::map<client::GroupPartition, std::int64_t> offsets;
   std::string said;
   for (const auto& [partition, range] : ranges) {

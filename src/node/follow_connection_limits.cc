@@ -12,9 +12,9 @@
 #include <utility>
 
 #include "broker/configs/config_value.h"
+#include "broker/configs/security/listener_settings.h"
 #include "broker/dynamic_settings.h"
 #include "broker/lifecycle/memory_settings.h"
-#include "broker/security/listener_settings.h"
 #include "broker/security/quotas/ip_rates.h"
 #include "net/address.h"
 #include "node/descriptors/connection_share.h"

@@ -4,7 +4,7 @@
 
 #include <optional>
 
-#include "broker/security/listener_settings.h"
+#include "broker/configs/security/listener_settings.h"
 
 namespace cordwood::node {
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/log.h"
+#include "broker/configs/cluster_settings.h"
 #include "broker/lifecycle/memory_settings.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/security/security.h"
@@ -70,7 +71,7 @@ Result<std::unique_ptr<Node>> Node::bind(storage::LogEnvironment environment, br
   std::unique_ptr<Node> node(new Node(std::move(environment), std::move(config), std::move(options)));
   TRY(node->server_.bind());
   for (const auto& bound : node->server_.bound()) node->config_.set_bound_port(bound.name, bound.port);
-  if (node->config_.is_cluster_member) advertise_host_name(node->config_);
+  if (broker::configs::connects_to_other_nodes(node->config_)) advertise_host_name(node->config_);
   return node;
 }
 
@@ -124,7 +125,8 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
   CHECK(broker_ == nullptr, "a node is started once");
   const auto waiter = std::make_shared<StartWaiter>();
   const std::function<bool()> stop_requested = options.stop_requested;
-  if (config_.is_cluster_member) {
+  const bool has_other_nodes = broker::configs::connects_to_other_nodes(config_);
+  if (has_other_nodes) {
     if (options.network == nullptr) {
       network_ = std::make_unique<net::SocketNetwork>(*environment_.clock, *environment_.logger);
       TRY(open_outbound_security(config_, {*environment_.fs, *environment_.clock, *environment_.logger}, *network_));
@@ -140,7 +142,7 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
   log_small_memory_budget(*broker_);
   if (network_) follow_certificate_reloads(*broker_, *network_);
   broker_->when_ready([waiter](Result<void> outcome) { waiter->set_outcome(std::move(outcome)); });
-  if (auto started = config_.is_cluster_member ? join_cluster(*waiter, stop_requested) : listen(); !started) {
+  if (auto started = has_other_nodes ? join_cluster(*waiter, stop_requested) : listen(); !started) {
     // The other reason is the one to tell; a stop that is not clean either costs a recovery, no data.
     (void)stop();
     return started;

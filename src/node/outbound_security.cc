@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "broker/security/listener_settings.h"
+#include "broker/configs/security/listener_settings.h"
 #include "broker/security/security.h"
 #include "broker/security/tls/listener_tls.h"
 #include "node/listener_options.h"

@@ -14,6 +14,7 @@
 #include "broker/config.h"
 #include "broker/replication/partition_table.h"
 #include "broker/replication_health.h"
+#include "broker/role/cluster_role.h"
 #include "node/metrics.h"
 
 namespace cordwood::node {
@@ -59,11 +60,10 @@ LocalReplicas local_replicas(const broker::View& view, const broker::metadata::I
   std::ranges::sort(local.replicas, {}, &ReplicaNumbers::name);
 
   // A replica whose log directory is missing is not in the partition table.
-  const broker::Config& config = view.config();
   std::size_t assigned = 0;
   for (const auto& [name, topic] : image.topics) {
     for (const auto& [id, state] : topic->partitions) {
-      if (!config.is_cluster_member || broker::is_replica(state, config.node_id)) ++assigned;
+      if (view.role().expects_replica(state)) ++assigned;
     }
   }
   local.offline += assigned - std::min(assigned, local.replicas.size());
@@ -172,27 +172,27 @@ void write_cluster_counts(metrics::TextWriter& text, const broker::metadata::Ima
               fenced);
 }
 
-bool reports_active_controller(const broker::Config& config, const broker::metadata::Image& image,
+bool reports_active_controller(const broker::View& view, const broker::metadata::Image& image,
                                ControllerLocation controller) {
-  if (!config.is_cluster_member) return true;
+  if (view.role().is_own_controller()) return true;
   const auto first = std::ranges::find_if(image.brokers, [](const auto& entry) { return !entry.second.fenced; });
   return controller == ControllerLocation::same_process && first != image.brokers.end() &&
-         first->first == config.node_id;
+         first->first == view.config().node_id;
 }
 
 void write_membership(metrics::TextWriter& text, const broker::View& view, const broker::metadata::Image& image,
                       TimestampMs now, ControllerLocation controller) {
-  const bool is_member = view.config().is_cluster_member;
+  const bool can_be_fenced = !view.role().is_own_controller();
   const auto found = image.brokers.find(view.config().node_id);
   const bool is_registered = found != image.brokers.end();
-  const bool is_leaving = is_member && is_registered && found->second.in_controlled_shutdown;
+  const bool is_leaving = can_be_fenced && is_registered && found->second.in_controlled_shutdown;
   write_gauge(text, "kafka_controller_kafkacontroller_activecontrollercount",
               "1 on a single node, and on one of the brokers that share a process with their controller.",
-              reports_active_controller(view.config(), image, controller) ? 1 : 0);
+              reports_active_controller(view, image, controller) ? 1 : 0);
   write_gauge(text, "kafka_server_kafkaserver_brokerstate", "3 while running, 6 during a controlled shutdown.",
               is_leaving ? kBrokerPendingControlledShutdown : kBrokerRunning);
   write_gauge(text, "cordwood_broker_fenced", "1 if the controller has fenced this broker, otherwise 0.",
-              is_member && (!is_registered || found->second.fenced) ? 1 : 0);
+              can_be_fenced && (!is_registered || found->second.fenced) ? 1 : 0);
 
   const broker::QuorumStatus quorum = view.quorum();
   write_gauge(text, "cordwood_controller_reachable", "1 while the active controller responds, otherwise 0.",

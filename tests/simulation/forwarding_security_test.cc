@@ -4,8 +4,8 @@
 
 #include <variant>
 
-#include "broker/handlers/forwarding/client_identity.h"
 #include "broker/handlers/forwarding/error_responses.h"
+#include "broker/role/client_identity.h"
 #include "broker/security/acl/standard_authorizer.h"
 #include "broker/simulation/owned_frame.h"
 #include "cluster_testing.h"

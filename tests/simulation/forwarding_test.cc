@@ -9,7 +9,7 @@
 
 #include "broker/handlers/forwarding/advertised_apis.h"
 #include "broker/handlers/forwarding/error_responses.h"
-#include "broker/topic_creation.h"
+#include "broker/role/topic_creator.h"
 #include "cluster_testing.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/describe_cluster.h"
@@ -113,7 +113,8 @@ class OldController final : public metadata::ControllerChannel {
 
 TEST(Forwarding, AdvertisesOnlyWhatTheControllerHasToo) {
   std::map<std::int16_t, std::pair<int, int>> versions;
-  for (const auto& api : member_api_keys(OldController())) versions[api.api_key] = {api.min_version, api.max_version};
+  const OldController controller;
+  for (const auto& api : advertised_api_keys(&controller)) versions[api.api_key] = {api.min_version, api.max_version};
   EXPECT_EQ(versions.at(CreateTopicsRequest::kApiKey), std::pair(3, 5));
   EXPECT_TRUE(versions.contains(MetadataRequest::kApiKey));
   EXPECT_FALSE(versions.contains(AddRaftVoterRequest::kApiKey));
@@ -159,7 +160,7 @@ TEST(AutoCreation, AnInternalTopicWaitsForEnoughBrokers) {
   for (const int node : {kControllerId, 1, 2}) cluster.start(node);
   const auto create = [&](int node) {
     std::optional<ErrorCode> result;
-    create_internal_topic(cluster.broker(node), "__consumer_offsets", [&](ErrorCode code) { result = code; });
+    cluster.broker(node).topic_creator().create("__consumer_offsets", [&](ErrorCode code) { result = code; });
     cluster.wait_until([&] { return result.has_value(); });
     return result;
   };

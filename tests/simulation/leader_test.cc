@@ -7,6 +7,7 @@
 #include "broker/broker.h"
 #include "broker/replication/leader/forgotten_batches.h"
 #include "broker/replication/leader/isr_manager.h"
+#include "broker/role/cluster_role.h"
 #include "cluster_testing.h"
 #include "protocol/messages/alter_partition.h"
 #include "protocol/messages/api_versions.h"
@@ -232,6 +233,8 @@ TEST_F(LeaderTest, OnlyThePartitionsOfAKafkaReplicaDoNotOverlap) {
   const TopicPartition mixed = cluster_.create_topic("mixed", {{1, 3}});
   swap_for_kafka(3);
   cluster_.wait_until_in_sync(mixed);
+  EXPECT_TRUE(cluster_.broker(1).cluster_role().may_overlap_batches(ours));
+  EXPECT_FALSE(cluster_.broker(1).cluster_role().may_overlap_batches(mixed));
   cut_off(2);
   SimulatedClient& client = cluster_.connect();
   std::vector<Pending<ProduceResponse>> writes;

@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/groups/coordinator.h"
 #include "broker/groups/share/end_offsets.h"
 #include "broker/simulation/client.h"
 #include "broker/simulation/cluster.h"
@@ -32,7 +33,7 @@ class ClusterShareLag : public testing::Test {
   }
 
   void ask() {
-    groups::share::find_end_offsets(*cluster_->machine(kAsker).broker(), {kLocal, kRemote},
+    groups::share::find_end_offsets(cluster_->machine(kAsker).broker()->groups().share_admin(), {kLocal, kRemote},
                                     [this](const EndOffsets& offsets) { found_ = offsets; });
   }
   bool is_done_within(DurationMs timeout) {

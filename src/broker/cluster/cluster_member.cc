@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "broker/cluster/fetcher_setup.h"
 #include "broker/configs/cluster_settings.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/observer/metadata_observer.h"
@@ -12,6 +13,7 @@
 #include "broker/replication/leader/isr_manager.h"
 #include "broker/replication/leader/replication_quotas.h"
 #include "broker/replication/repair/replica_healer.h"
+#include "broker/role/member_role.h"
 #include "broker/security/security.h"
 #include "broker/security/tls/listener_tls.h"
 #include "protocol/messages/allocate_producer_ids.h"
@@ -69,14 +71,20 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::open(Broker& broker, proto
       TRY(metadata::MetadataObserver::open(broker.environment(), config, *self.control_loop_, std::move(options)));
   self.channel_ = std::make_unique<metadata::RemoteControllerChannel>(
       broker.clock(), *self.control_loop_, self.observer_->active_controller(), config.node_id);
+  self.cluster_role_ = std::make_unique<MemberRole>(config, broker.clock(), *self.observer_, *self.control_loop_,
+                                                    *self.channel_, self.broker_epoch_);
   self.quotas_ = std::make_unique<ReplicationQuotas>(config, broker.clock());
   return member;
 }
 
+ClusterRole& ClusterMember::cluster_role() {
+  return *cluster_role_;
+}
+
 Result<void> ClusterMember::start(Broker::StartOptions options) {
   options_ = std::move(options);
-  isr_manager_ = std::make_unique<IsrManager>(broker());
-  fetchers_ = TRY(ReplicaFetchers::start(broker()));
+  isr_manager_ = std::make_unique<IsrManager>(broker().service_environment(), *cluster_role_, broker().partitions());
+  fetchers_ = std::make_unique<ReplicaFetchers>(fetcher_context_of(broker()));
   create_healer();
   session_ = std::make_unique<ControllerSession>(
       broker(), *directories_, incarnation_,
@@ -140,6 +148,7 @@ void ClusterMember::take_directories() {
 }
 
 void ClusterMember::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+  cluster_role_->on_image(after);
   if (has_failed_ || is_stopping_) return;
   const NodeId us = broker().config().node_id;
   const auto registration = after->brokers.find(us);

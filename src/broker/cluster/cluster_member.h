@@ -1,4 +1,4 @@
-// The role of a broker under a KRaft controller quorum. Design: docs/contributing/internals/cluster.md.
+// Starts and stops a broker under a KRaft controller quorum. Design: docs/contributing/internals/cluster.md.
 //
 // Each step of a start is triggered by the one before:
 //   1. open() reads the identity of the directories, and start() begins to register. Nothing is written.
@@ -26,8 +26,8 @@
 #include "broker/cluster/controller_session.h"
 #include "broker/cluster/directory_assigner.h"
 #include "broker/cluster/member_directories.h"
+#include "broker/common/worker_executor.h"
 #include "broker/lifecycle/role.h"
-#include "broker/lifecycle/worker_executor.h"
 #include "broker/preflight/cluster_watch.h"
 
 namespace cordwood::broker {
@@ -35,6 +35,7 @@ namespace cordwood::broker {
 namespace metadata {
 class MetadataObserver;
 }
+class MemberRole;
 class ReplicaHealer;
 
 class ClusterMember final : public Role {
@@ -44,6 +45,7 @@ class ClusterMember final : public Role {
   static Result<std::unique_ptr<ClusterMember>> open(Broker& broker, protocol::Network& network);
   ~ClusterMember() override;
 
+  ClusterRole& cluster_role();
   metadata::ControllerChannel& controller_channel() { return *channel_; }
   protocol::ClientLoop& control_loop() { return *control_loop_; }
   protocol::Network& network() { return network_; }
@@ -89,6 +91,7 @@ class ClusterMember final : public Role {
   WorkerExecutor metadata_thread_;
   std::unique_ptr<metadata::MetadataObserver> observer_;
   std::unique_ptr<metadata::ControllerChannel> channel_;
+  std::unique_ptr<MemberRole> cluster_role_;
   std::unique_ptr<ReplicationQuotas> quotas_;
   std::unique_ptr<IsrManager> isr_manager_;
   std::unique_ptr<ReplicaFetchers> fetchers_;

@@ -8,12 +8,12 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/common/node_errors.h"
 #include "broker/configs/cluster_settings.h"
 #include "broker/lifecycle/role.h"
 #include "broker/metadata/controller_channel.h"
 #include "broker/metadata/features.h"
 #include "broker/replication/leader/forgotten_batches.h"
-#include "broker/security/node_errors.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/broker_heartbeat.h"
 #include "protocol/messages/broker_registration.h"

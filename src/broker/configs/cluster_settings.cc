@@ -203,6 +203,10 @@ Result<void> finish_cluster_config(Config& config, Logger& logger) {
   return check_cluster_intervals(config);
 }
 
+bool connects_to_other_nodes(const Config& config) {
+  return config.is_cluster_member;
+}
+
 const std::vector<ListenerAddress>& effective_advertised_listeners(const Config& config) {
   return config.advertised_listeners ? *config.advertised_listeners : config.listeners;
 }

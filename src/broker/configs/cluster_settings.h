@@ -18,6 +18,10 @@ Result<void> read_process_roles(Config& config);
 // after the listeners have been read. For a single node it only sets the inter-broker listener. Errors: invalid.
 Result<void> finish_cluster_config(Config& config, Logger& logger);
 
+// Whether the broker is a client of its controller listener and its inter-broker listener, and other nodes connect to
+// it. This is for code that runs before the broker has a ClusterRole, such as the setup of TLS.
+bool connects_to_other_nodes(const Config& config);
+
 // The listeners that other nodes and clients connect to: advertised.listeners if it is set, and otherwise
 // listeners.
 const std::vector<ListenerAddress>& effective_advertised_listeners(const Config& config);

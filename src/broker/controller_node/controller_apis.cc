@@ -10,12 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/request_limits.h"
 #include "broker/controller_node/commit.h"
 #include "broker/controller_node/controller_security.h"
 #include "broker/controller_node/security_apis.h"
 #include "broker/handlers/config_alteration.h"
 #include "broker/handlers/forwarding/cluster_access.h"
-#include "broker/handlers/request_limits.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/cluster/broker_requests.h"

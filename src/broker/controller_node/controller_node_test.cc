@@ -6,10 +6,10 @@
 #include <optional>
 #include <variant>
 
-#include "broker/handlers/forwarding/client_identity.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/first_use.h"
 #include "broker/metadata/log/metadata_log.h"
+#include "broker/role/client_identity.h"
 #include "io/faulty_file_system.h"
 #include "io/memory_file_system.h"
 #include "protocol/header.h"

@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "broker/controller_node/controller_apis.h"
-#include "broker/handlers/forwarding/client_identity.h"
+#include "broker/role/client_identity.h"
 #include "protocol/header.h"
 
 namespace cordwood::broker::controller_node {

@@ -8,7 +8,7 @@
 #include "base/log.h"
 #include "base/text/text_encoding.h"
 #include "broker/configs/listeners.h"
-#include "broker/security/listener_settings.h"
+#include "broker/configs/security/listener_settings.h"
 #include "security/sasl/jaas_lookup.h"
 #include "security/sasl/scram.h"
 

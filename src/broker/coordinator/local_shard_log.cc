@@ -3,8 +3,8 @@
 #include <span>
 #include <variant>
 
-#include "broker/broker.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/partition_flusher.h"
 #include "record/batch.h"
 #include "record/record.h"
 
@@ -51,8 +51,8 @@ Result<Offset> LocalShardLog::replay(Replayable& target) {
   Result<Offset> end = read_into(target);
   // A closed log is being repaired, or its failure has been logged.
   if (!end && is_leader() && end.error().code != Errc::closed) {
-    broker_.logger().error("{} of {} cannot be loaded and are unavailable: {}. Run `cordwood verify {}` for details",
-                           contents_, name(), end.error().message(), partition_->log()->directory());
+    logger_.error("{} of {} cannot be loaded and are unavailable: {}. Run `cordwood verify {}` for details", contents_,
+                  name(), end.error().message(), partition_->log()->directory());
   }
   return end;
 }
@@ -72,8 +72,8 @@ Result<Offset> LocalShardLog::read_into(Replayable& target) {
       const record::BatchView batch = TRY(record::BatchView::parse(rest));
       rest = rest.subspan(batch.bytes().size());
       if (!batch.crc_is_valid()) {
-        broker_.logger().warn("{}: skipping the batch at offset {} because its checksum is wrong", log.directory(),
-                              batch.base_offset());
+        logger_.warn("{}: skipping the batch at offset {} because its checksum is wrong", log.directory(),
+                     batch.base_offset());
         at = next(at);  // The offsets in its header cannot be trusted.
         continue;
       }
@@ -83,8 +83,8 @@ Result<Offset> LocalShardLog::read_into(Replayable& target) {
                                   [&](const record::RecordView& record) {
                                     if (const Result<void> replayed = replay_record(target, &header, record);
                                         !replayed) {
-                                      broker_.logger().warn("{}: skipping the record at offset {}: {}", name(),
-                                                            record.offset, replayed.error().message());
+                                      logger_.warn("{}: skipping the record at offset {}: {}", name(), record.offset,
+                                                   replayed.error().message());
                                     }
                                     return record::Walk::go_on;
                                   },
@@ -122,7 +122,7 @@ std::optional<AppendOutcome> LocalShardLog::try_append(MutableBytesView batch, c
 }
 
 void LocalShardLog::when_flushed(std::function<void(ErrorCode)> done) {
-  broker_.when_flushed(partition_, [done = std::move(done)](const Result<void>& flushed) {
+  flusher_.when_flushed(partition_, [done = std::move(done)](const Result<void>& flushed) {
     done(flushed ? ErrorCode::NONE : ErrorCode::NOT_COORDINATOR);
   });
 }

@@ -7,10 +7,12 @@
 #include <string>
 #include <utility>
 
+#include "base/log.h"
 #include "broker/coordinator/shard_log.h"
 
 namespace cordwood::broker {
 class Broker;
+class PartitionFlusher;
 class Partition;
 }  // namespace cordwood::broker
 
@@ -19,8 +21,15 @@ namespace cordwood::broker::coordinator {
 class LocalShardLog final : public ShardLog {
  public:
   // `contents` names the state in the error that replay() logs when it fails: "groups", "transactions".
-  LocalShardLog(Broker& broker, std::shared_ptr<Partition> partition, LeaderEpoch epoch, std::string contents)
-      : broker_(broker), partition_(std::move(partition)), epoch_(epoch), contents_(std::move(contents)) {}
+  LocalShardLog(Logger& logger, PartitionFlusher& flusher, std::shared_ptr<Partition> partition, LeaderEpoch epoch,
+                std::string contents)
+      : logger_(logger),
+        flusher_(flusher),
+        partition_(std::move(partition)),
+        epoch_(epoch),
+        contents_(std::move(contents)) {}
+  // For released programs (compat/).
+  LocalShardLog(Broker& broker, std::shared_ptr<Partition> partition, LeaderEpoch epoch, std::string contents);
 
   std::string name() const override;
   bool is_empty() const override;
@@ -37,7 +46,8 @@ class LocalShardLog final : public ShardLog {
   protocol::ErrorCode check_append(ByteCount size) const;
   Result<Offset> read_into(Replayable& target);
 
-  Broker& broker_;
+  Logger& logger_;
+  PartitionFlusher& flusher_;
   const std::shared_ptr<Partition> partition_;
   const LeaderEpoch epoch_;
   const std::string contents_;

@@ -33,6 +33,10 @@ template <class Machine>
 class CoordinatorRuntime : public ShardTable {
  public:
   // `make` is called for each load. The leader epoch is the coordinator epoch of transaction markers.
+  CoordinatorRuntime(const ServiceEnvironment& env, const PartitionTable& partitions, PartitionFlusher& flusher,
+                     RuntimeOptions options, std::function<std::unique_ptr<Machine>(PartitionId, LeaderEpoch)> make)
+      : ShardTable(env, partitions, flusher, std::move(options), std::move(make)) {}
+  // For released programs (compat/).
   CoordinatorRuntime(Broker& broker, RuntimeOptions options,
                      std::function<std::unique_ptr<Machine>(PartitionId, LeaderEpoch)> make)
       : ShardTable(broker, std::move(options), std::move(make)) {}

@@ -331,10 +331,11 @@ TEST(CoordinatorRuntimeTest, ShardsFollowLeadershipByEpoch) {
   TestBroker broker;
   broker.create_topic("state", 1);
   std::vector<std::int32_t> loaded_epochs;
-  CoordinatorRuntime<Dictionary> runtime(*broker, {.topic = "state"}, [&](PartitionId, LeaderEpoch epoch) {
-    loaded_epochs.push_back(epoch.value);
-    return std::make_unique<Dictionary>();
-  });
+  CoordinatorRuntime<Dictionary> runtime(broker->service_environment(), broker->partitions(), broker->flusher(),
+                                         {.topic = "state"}, [&](PartitionId, LeaderEpoch epoch) {
+                                           loaded_epochs.push_back(epoch.value);
+                                           return std::make_unique<Dictionary>();
+                                         });
   const auto append = [&](const std::string& text) {
     std::string result;
     runtime.execute(

@@ -1,12 +1,10 @@
 #include "broker/coordinator/shard_table.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <mutex>
 #include <utility>
 
-#include "base/text/java_order.h"
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/coordinator/local_shard_log.h"
 #include "broker/replication/partition_table.h"
 
@@ -14,13 +12,13 @@ namespace cordwood::broker::coordinator {
 
 using protocol::ErrorCode;
 
-PartitionId partition_of_key(std::string_view key, std::int32_t partitions) {
-  const std::int32_t hash = java_hash_code(key);
-  return {hash == INT32_MIN ? 0 : std::abs(hash) % partitions};
-}
-
-ShardTable::ShardTable(Broker& broker, RuntimeOptions options, MakeMachine make_machine)
-    : broker_(broker), options_(std::move(options)), make_machine_(std::move(make_machine)) {}
+ShardTable::ShardTable(const ServiceEnvironment& env, const PartitionTable& partitions, PartitionFlusher& flusher,
+                       RuntimeOptions options, MakeMachine make_machine)
+    : env_(env),
+      partitions_(partitions),
+      flusher_(flusher),
+      options_(std::move(options)),
+      make_machine_(std::move(make_machine)) {}
 
 ShardTable::~ShardTable() {
   stop();
@@ -46,7 +44,7 @@ std::vector<std::shared_ptr<Shard>> ShardTable::update(const metadata::Image& im
   Entries led;
   if (topic) {
     for (const auto& [id, state] : topic->partitions) {
-      std::shared_ptr<Partition> partition = broker_.partitions().find(options_.topic, id);
+      std::shared_ptr<Partition> partition = partitions_.find(options_.topic, id);
       if (!partition) continue;
       const Partition::Leadership leadership = partition->leadership();
       if (!leadership.is_leader) continue;
@@ -80,11 +78,10 @@ std::vector<std::shared_ptr<Shard>> ShardTable::update(const metadata::Image& im
 
 ShardTable::Entry ShardTable::make_entry(std::shared_ptr<Partition> partition, LeaderEpoch epoch) const {
   const std::size_t lane = static_cast<std::size_t>(partition->name().partition.value) % load_lanes_.size();
-  const ShardEnvironment environment{broker_.clock(), broker_.logger(), broker_.timers(), broker_.io_pool(),
-                                     &load_lanes_[lane]};
+  const ShardEnvironment environment{env_.clock, env_.logger, env_.timers, env_.io_pool, &load_lanes_[lane]};
   auto shard = std::make_shared<Shard>(
-      std::make_unique<LocalShardLog>(broker_, partition, epoch, options_.contents), environment, options_.shard,
-      [make = make_machine_, id = partition->name().partition, epoch] { return make(id, epoch); });
+      std::make_unique<LocalShardLog>(env_.logger, flusher_, partition, epoch, options_.contents), environment,
+      options_.shard, [make = make_machine_, id = partition->name().partition, epoch] { return make(id, epoch); });
   return {std::move(partition), epoch, std::move(shard)};
 }
 
@@ -141,8 +138,8 @@ ShardTable::Route ShardTable::find(PartitionId partition) const {
 // A partition recovers its log, enters the partition table, and then gets a shard. The checks run in the same order,
 // so that a partition that moves on between two of them is not missed.
 Shard::Status ShardTable::status_of(PartitionId partition) const {
-  if (broker_.partitions().is_loading(options_.topic, partition)) return Shard::Status::loading;
-  const std::shared_ptr<Partition> local = broker_.partitions().find(options_.topic, partition);
+  if (partitions_.is_loading(options_.topic, partition)) return Shard::Status::loading;
+  const std::shared_ptr<Partition> local = partitions_.find(options_.topic, partition);
   if (!local || !local->leadership().is_leader) return Shard::Status::unloaded;
   std::shared_lock lock(mu_);
   const auto found = entries_.find(partition);

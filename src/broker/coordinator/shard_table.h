@@ -16,19 +16,20 @@
 
 #include "base/mutex.h"
 #include "base/types.h"
+#include "broker/common/key_partition.h"
 #include "broker/coordinator/shard.h"
 #include "broker/metadata/image.h"
 #include "protocol/error_code.h"
 
 namespace cordwood::broker {
 class Broker;
+class PartitionFlusher;
+class PartitionTable;
+struct ServiceEnvironment;
 class Partition;
 }  // namespace cordwood::broker
 
 namespace cordwood::broker::coordinator {
-
-// Returns abs(Java's String.hashCode) mod `partitions`. The smallest int counts as 0. `partitions` must be positive.
-PartitionId partition_of_key(std::string_view key, std::int32_t partitions);
 
 struct RuntimeOptions {
   std::string topic;
@@ -39,6 +40,9 @@ struct RuntimeOptions {
 class ShardTable {
  public:
   using MakeMachine = std::function<std::unique_ptr<StateMachine>(PartitionId, LeaderEpoch)>;
+  ShardTable(const ServiceEnvironment& env, const PartitionTable& partitions, PartitionFlusher& flusher,
+             RuntimeOptions options, MakeMachine make_machine);
+  // For released programs (compat/).
   ShardTable(Broker& broker, RuntimeOptions options, MakeMachine make_machine);
   ~ShardTable();  // calls stop()
   ShardTable(const ShardTable&) = delete;
@@ -86,7 +90,9 @@ class ShardTable {
   Entry make_entry(std::shared_ptr<Partition> partition, LeaderEpoch epoch) const;
   Shard::Status status_of(PartitionId partition) const;
 
-  Broker& broker_;
+  const ServiceEnvironment& env_;
+  const PartitionTable& partitions_;
+  PartitionFlusher& flusher_;
   const RuntimeOptions options_;
   const MakeMachine make_machine_;
   const std::array<char, 2> load_lanes_{};  // only their addresses are used

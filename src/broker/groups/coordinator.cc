@@ -9,7 +9,7 @@
 #include <utility>
 #include <variant>
 
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/coordinator/runtime.h"
 #include "broker/groups/classic/responses.h"
 #include "broker/groups/descriptions.h"
@@ -17,6 +17,7 @@
 #include "broker/groups/offsets/deletion.h"
 #include "broker/groups/offsets/offset_commit.h"
 #include "broker/groups/offsets/offset_fetch.h"
+#include "broker/groups/share/admin_dependencies.h"
 #include "broker/groups/share/group_deletion.h"
 
 namespace cordwood::broker::groups {
@@ -27,12 +28,14 @@ namespace {
 
 using ShardOperation = coordinator::Operation;
 
-std::shared_ptr<GroupRuntime> make_group_runtime(Broker& broker, std::shared_ptr<const GroupEnvironment> environment) {
+std::shared_ptr<GroupRuntime> make_group_runtime(const ServiceEnvironment& env, const PartitionTable& partitions,
+                                                 PartitionFlusher& flusher,
+                                                 std::shared_ptr<const GroupEnvironment> environment) {
   coordinator::RuntimeOptions options{
       .topic = kOffsetsTopic,
       .contents = "groups",
-      .shard = {.write_timeout = broker.config().offsets_commit_timeout_ms, .base_sequence = 0}};
-  return std::make_shared<GroupRuntime>(broker, std::move(options),
+      .shard = {.write_timeout = env.config.offsets_commit_timeout_ms, .base_sequence = 0}};
+  return std::make_shared<GroupRuntime>(env, partitions, flusher, std::move(options),
                                         [environment = std::move(environment)](PartitionId, LeaderEpoch) {
                                           return std::make_unique<GroupShard>(environment);
                                         });
@@ -74,15 +77,15 @@ void run_cleanup(const std::vector<std::shared_ptr<coordinator::Shard>>& shards,
 }
 
 // `expired` counts the offsets that were removed.
-GroupCleanup expiry_cleanup(const Broker& broker, std::shared_ptr<std::atomic<std::size_t>> expired) {
-  const DurationMs retention{broker.config().offsets_retention_minutes * 60'000};
-  return [&broker, retention, expired = std::move(expired)](GroupShard& groups, ShardOperation& operation,
-                                                            const std::string& shard) {
-    std::vector<StoreRecord> records = decide_expiry(groups.store, broker.clock().now(), retention);
+GroupCleanup expiry_cleanup(const ServiceEnvironment& env, std::shared_ptr<std::atomic<std::size_t>> expired) {
+  const DurationMs retention{env.config.offsets_retention_minutes * 60'000};
+  return [&env, retention, expired = std::move(expired)](GroupShard& groups, ShardOperation& operation,
+                                                         const std::string& shard) {
+    std::vector<StoreRecord> records = decide_expiry(groups.store, env.clock.now(), retention);
     operation.allow_several_batches();
     groups.write_tombstones(records, operation);
-    operation.when_done([&broker, expired, shard, records = std::move(records)](ErrorCode error, ShardOperation&) {
-      Logger& logger = broker.logger();
+    operation.when_done([&env, expired, shard, records = std::move(records)](ErrorCode error, ShardOperation&) {
+      Logger& logger = env.logger;
       if (error != ErrorCode::NONE)
         return logger.warn("removing expired offsets from {} failed with {}", shard, protocol::name_of(error));
       for (const StoreRecord& record : records) {
@@ -99,20 +102,22 @@ constexpr coordinator::TimerName kDeletionRetryTimer{.key = "", .member = "offse
 constexpr DurationMs kDeletionRetryBackoff{5'000};
 
 // The image is read under the shard's lock, so it is at least as new as that of any commit in the shard.
-std::vector<StoreRecord> missed_deletions(Broker& broker, const GroupShard& groups, const DeletedTopics& deleted) {
-  return decide_missed_topic_deletions(groups.store, deleted, *broker.image());
+std::vector<StoreRecord> missed_deletions(const ServiceEnvironment& env, const GroupShard& groups,
+                                          const DeletedTopics& deleted) {
+  return decide_missed_topic_deletions(groups.store, deleted, *env.image());
 }
 
 // Writes the tombstones, and tries again until the write succeeds or the shard is unloaded.
-void delete_offsets_of_topics(Broker& broker, GroupShard& groups, const std::vector<StoreRecord>& tombstones,
+void delete_offsets_of_topics(const ServiceEnvironment& env, GroupShard& groups,
+                              const std::vector<StoreRecord>& tombstones,
                               const std::shared_ptr<const DeletedTopics>& deleted, ShardOperation& operation) {
   operation.allow_several_batches();
   groups.write_tombstones(tombstones, operation);
-  operation.when_done([&broker, &groups, deleted](ErrorCode error, ShardOperation& later) {
+  operation.when_done([&env, &groups, deleted](ErrorCode error, ShardOperation& later) {
     if (error == ErrorCode::NONE) return;
-    const MonotonicNs deadline = broker.clock().monotonic() + to_ns(kDeletionRetryBackoff);
-    later.set_timer(kDeletionRetryTimer, deadline, [&broker, &groups, deleted](ShardOperation& retry) {
-      delete_offsets_of_topics(broker, groups, missed_deletions(broker, groups, *deleted), deleted, retry);
+    const MonotonicNs deadline = env.clock.monotonic() + to_ns(kDeletionRetryBackoff);
+    later.set_timer(kDeletionRetryTimer, deadline, [&env, &groups, deleted](ShardOperation& retry) {
+      delete_offsets_of_topics(env, groups, missed_deletions(env, groups, *deleted), deleted, retry);
     });
   });
 }
@@ -125,26 +130,25 @@ void warn_if_offsets_stay(Logger& logger, const std::string& shard, ShardOperati
 }
 
 // `topics` are those that `image` has just deleted, with their ids.
-GroupCleanup topic_deletion_cleanup(Broker& broker, std::map<std::string, Uuid> topics,
+GroupCleanup topic_deletion_cleanup(const ServiceEnvironment& env, std::map<std::string, Uuid> topics,
                                     std::shared_ptr<const metadata::Image> image,
                                     std::shared_ptr<const DeletedTopics> deleted) {
   std::set<std::string> names;
   for (const auto& [name, id] : topics) names.insert(name);
-  return [&broker, topics = std::move(topics), names = std::move(names), image = std::move(image),
+  return [&env, topics = std::move(topics), names = std::move(names), image = std::move(image),
           deleted = std::move(deleted)](GroupShard& groups, ShardOperation& operation, const std::string& shard) {
     // If the write fails, only the id tells these offsets from those of a new topic of the same name.
     groups.store.assume_topic_ids(topics);
-    delete_offsets_of_topics(broker, groups, decide_topic_deletion(groups.store, names, *image), deleted, operation);
-    warn_if_offsets_stay(broker.logger(), shard, operation);
+    delete_offsets_of_topics(env, groups, decide_topic_deletion(groups.store, names, *image), deleted, operation);
+    warn_if_offsets_stay(env.logger, shard, operation);
   };
 }
 
-GroupCleanup missed_deletion_cleanup(Broker& broker, std::shared_ptr<const DeletedTopics> deleted) {
-  return
-      [&broker, deleted = std::move(deleted)](GroupShard& groups, ShardOperation& operation, const std::string& shard) {
-        delete_offsets_of_topics(broker, groups, missed_deletions(broker, groups, *deleted), deleted, operation);
-        warn_if_offsets_stay(broker.logger(), shard, operation);
-      };
+GroupCleanup missed_deletion_cleanup(const ServiceEnvironment& env, std::shared_ptr<const DeletedTopics> deleted) {
+  return [&env, deleted = std::move(deleted)](GroupShard& groups, ShardOperation& operation, const std::string& shard) {
+    delete_offsets_of_topics(env, groups, missed_deletions(env, groups, *deleted), deleted, operation);
+    warn_if_offsets_stay(env.logger, shard, operation);
+  };
 }
 
 // Starts the cleanup, now or when the shard has loaded, and does not wait for its write.
@@ -181,17 +185,17 @@ void delete_group_records(GroupRuntime& shards, Logger& logger, const std::strin
 }
 
 // A share group first deletes its state in the share coordinator, because nothing would refer to that state afterwards.
-void delete_group(Broker& broker, const std::shared_ptr<GroupRuntime>& shards, const std::string& id,
-                  std::function<void(ErrorCode)> done) {
+void delete_group(const share::AdminDependencies& deps, const std::shared_ptr<GroupRuntime>& shards,
+                  const std::string& id, std::function<void(ErrorCode)> done) {
   bool is_share_group = false;
   const ErrorCode error = shards->read(id, [&](const GroupShard& groups) {
     is_share_group = groups.store.type_of(id) == GroupType::share && !groups.store.preserved().contains(id);
   });
   if (error != ErrorCode::NONE) return done(error);
-  if (!is_share_group) return delete_group_records(*shards, broker.logger(), id, std::move(done));
+  if (!is_share_group) return delete_group_records(*shards, deps.env.logger, id, std::move(done));
   share::delete_group_state(
-      broker, id,
-      [&logger = broker.logger(), weak = std::weak_ptr(shards), id, done = std::move(done)](ErrorCode result) {
+      deps, id,
+      [&logger = deps.env.logger, weak = std::weak_ptr(shards), id, done = std::move(done)](ErrorCode result) {
         if (result != ErrorCode::NONE) return done(result);
         const std::shared_ptr<GroupRuntime> runtime = weak.lock();
         if (!runtime) return done(ErrorCode::NOT_COORDINATOR);
@@ -200,18 +204,18 @@ void delete_group(Broker& broker, const std::shared_ptr<GroupRuntime>& shards, c
 }
 
 // The timer only starts the writes, so a slow disk does not delay other timers.
-void schedule_offset_expiry(Broker& broker, const std::shared_ptr<GroupRuntime>& runtime,
+void schedule_offset_expiry(const ServiceEnvironment& env, const std::shared_ptr<GroupRuntime>& runtime,
                             const std::shared_ptr<const DeletedTopics>& deleted) {
-  const MonotonicNs deadline = broker.clock().monotonic() + to_ns(broker.config().offsets_retention_check_interval_ms);
-  broker.timers().schedule(deadline, [&broker, weak = std::weak_ptr(runtime), deleted] {
+  const MonotonicNs deadline = env.clock.monotonic() + to_ns(env.config.offsets_retention_check_interval_ms);
+  env.timers.schedule(deadline, [&env, weak = std::weak_ptr(runtime), deleted] {
     const std::shared_ptr<GroupRuntime> shards = weak.lock();
     if (!shards || shards->is_stopped()) return;
-    const GroupCleanup expiry = expiry_cleanup(broker, std::make_shared<std::atomic<std::size_t>>());
+    const GroupCleanup expiry = expiry_cleanup(env, std::make_shared<std::atomic<std::size_t>>());
     for (const auto& shard : shards->active_shards()) {
-      start_cleanup(*shard, missed_deletion_cleanup(broker, deleted));
+      start_cleanup(*shard, missed_deletion_cleanup(env, deleted));
       start_cleanup(*shard, expiry);
     }
-    schedule_offset_expiry(broker, shards, deleted);
+    schedule_offset_expiry(env, shards, deleted);
   });
 }
 
@@ -257,12 +261,16 @@ std::optional<GroupView> view_with_current_offsets(const GroupStore& store, cons
 
 }  // namespace
 
-Coordinator::Coordinator(Broker& broker)
-    : broker_(broker),
-      environment_(make_group_environment(broker)),
+Coordinator::Coordinator(const ServiceEnvironment& env, ClusterRole& role, const PartitionTable& partitions,
+                         PartitionFlusher& flusher, share_state::Coordinator& share_coordinator)
+    : env_(env),
+      role_(role),
+      features_(env, role),
+      environment_(make_group_environment(env, role, share_coordinator.persister())),
       deleted_topics_(std::make_shared<DeletedTopics>()),
-      shards_(make_group_runtime(broker, environment_)) {
-  metrics::Registry& registry = broker.metrics_registry();
+      shards_(make_group_runtime(env, partitions, flusher, environment_)),
+      share_admin_(new share::AdminDependencies{env, role, partitions, *shards_, share_coordinator}) {
+  metrics::Registry& registry = env.metrics;
   environment_->classic.rebalances = &registry.add_counter(
       {"cordwood_classic_group_rebalances_total", "Completed join phases of classic groups.", {}});
   environment_->offset_commits = &registry.add_counter(
@@ -274,18 +282,18 @@ Coordinator::~Coordinator() {
 }
 
 Result<void> Coordinator::start() {
-  raisable_features_.reload(broker_);
-  if (broker_.is_cluster_member()) {
-    follow_leadership(*broker_.image());
-    schedule_offset_expiry(broker_, shards_, deleted_topics_);
+  features_.reload();
+  if (role_.has_followers()) {
+    follow_leadership(*env_.image());
+    schedule_offset_expiry(env_, shards_, deleted_topics_);
     return {};
   }
-  shards_->start(*broker_.image());
+  shards_->start(*env_.image());
   environment_->has_started = true;
   UnservedGroups unserved;
   shards_->read_all([&](const GroupShard& groups) { unserved.merge(groups.store.preserved().all()); });
-  if (!unserved.empty()) broker_.logger().warn("{}", unserved_groups_warning(unserved));
-  schedule_offset_expiry(broker_, shards_, deleted_topics_);
+  if (!unserved.empty()) env_.logger.warn("{}", unserved_groups_warning(unserved));
+  schedule_offset_expiry(env_, shards_, deleted_topics_);
   return {};
 }
 
@@ -295,7 +303,7 @@ void Coordinator::stop() {
 }
 
 void Coordinator::partition_loaded(const metadata::Image& image) {
-  if (broker_.is_cluster_member()) {
+  if (role_.can_fail_over()) {
     follow_leadership(image);
   } else {
     shards_->follow(image);
@@ -310,14 +318,14 @@ std::vector<std::shared_ptr<coordinator::Shard>> Coordinator::follow_leadership(
     if (std::ranges::find(before, shard) != before.end()) {
       kept.push_back(shard);
     } else {
-      start_cleanup(*shard, missed_deletion_cleanup(broker_, deleted_topics_));
+      start_cleanup(*shard, missed_deletion_cleanup(env_, deleted_topics_));
     }
   }
   return kept;
 }
 
 void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
-  raisable_features_.on_image(before, *after);
+  features_.raisable().on_image(before, *after);
   std::map<std::string, Uuid> deleted_topics;
   std::set<Uuid> deleted_ids;
   for (const auto& [name, topic] : before.topics) {
@@ -328,8 +336,8 @@ void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<
     deleted_topics_->add(name, topic->id);
   }
   const bool has_deletions = !deleted_topics.empty();
-  const GroupCleanup cleanup = topic_deletion_cleanup(broker_, std::move(deleted_topics), after, deleted_topics_);
-  if (broker_.is_cluster_member()) {
+  const GroupCleanup cleanup = topic_deletion_cleanup(env_, std::move(deleted_topics), after, deleted_topics_);
+  if (role_.has_followers()) {
     // The writes wait for followers, which may need this broker's next image, so the metadata thread must not wait.
     // A new shard is left out: its previous coordinator may have accepted commits for a new topic of the same name.
     for (const std::shared_ptr<coordinator::Shard>& shard : follow_leadership(*after)) {
@@ -354,14 +362,14 @@ void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<
 
 std::size_t Coordinator::expire() {
   const auto expired = std::make_shared<std::atomic<std::size_t>>();
-  run_cleanup(shards_->active_shards(), expiry_cleanup(broker_, expired));
+  run_cleanup(shards_->active_shards(), expiry_cleanup(env_, expired));
   return *expired;
 }
 
 void Coordinator::join(const protocol::JoinGroupRequest& request, const Caller& caller, JoinDone done) {
   if (request.group_id.empty()) return done(join_error(ErrorCode::INVALID_GROUP_ID, request.member_id));
-  if (request.session_timeout_ms < broker_.config().group_min_session_timeout_ms.value ||
-      request.session_timeout_ms > broker_.config().group_max_session_timeout_ms.value) {
+  if (request.session_timeout_ms < env_.config.group_min_session_timeout_ms.value ||
+      request.session_timeout_ms > env_.config.group_max_session_timeout_ms.value) {
     return done(join_error(ErrorCode::INVALID_SESSION_TIMEOUT, request.member_id));
   }
   const ErrorCode error = shards_->run(request.group_id, [&](GroupShard& groups, ShardOperation& operation) {
@@ -403,8 +411,8 @@ void Coordinator::async_leave(const protocol::LeaveGroupRequest& request, const 
 
 void Coordinator::async_commit(const protocol::OffsetCommitRequest& request, const Caller& caller,
                                std::function<void(protocol::OffsetCommitResponse)> done) {
-  auto decision = decide_committed_partitions(request, caller, *broker_.image(),
-                                              broker_.config().offset_metadata_max_bytes, broker_.clock().now());
+  auto decision = decide_committed_partitions(request, caller, *env_.image(), env_.config.offset_metadata_max_bytes,
+                                              env_.clock.now());
   if (!decision.commit) return done(std::move(decision.response));
   shards_->execute(
       request.group_id,
@@ -426,7 +434,7 @@ void Coordinator::complete_transaction(PartitionId partition, const TxnMarker& m
 void Coordinator::async_delete_offsets(const protocol::OffsetDeleteRequest& request,
                                        std::function<void(protocol::OffsetDeleteResponse)> done,
                                        const TopicFilter& may_use_topic) {
-  const auto image = broker_.image();
+  const auto image = env_.image();
   shards_->execute(
       request.group_id,
       [&](GroupShard& groups, ShardOperation& operation) {
@@ -459,7 +467,7 @@ void Coordinator::async_delete_groups(const protocol::DeleteGroupsRequest& reque
   }
   for (auto& result : gathered->response.results) {
     ++gathered->unfinished;
-    delete_group(broker_, shards_, result.group_id, [gathered, &result](ErrorCode error) {
+    delete_group(*share_admin_, shards_, result.group_id, [gathered, &result](ErrorCode error) {
       result.error_code = error;
       gathered->finish_one();
     });
@@ -489,7 +497,7 @@ protocol::DeleteGroupsResponse Coordinator::delete_groups(const protocol::Delete
 }
 
 protocol::OffsetFetchResponse Coordinator::fetch(const protocol::OffsetFetchRequest& request, const Caller& caller) {
-  const auto image = broker_.image();
+  const auto image = env_.image();
   protocol::OffsetFetchResponse response;
   if (caller.version < 8) {
     const ErrorCode error = shards_->read(request.group_id, [&](const GroupShard& groups) {
@@ -508,7 +516,7 @@ protocol::OffsetFetchResponse Coordinator::fetch(const protocol::OffsetFetchRequ
 }
 
 protocol::ListGroupsResponse Coordinator::list(const protocol::ListGroupsRequest& request) {
-  if (shards_->is_loading(*broker_.image())) return {.error_code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS};
+  if (shards_->is_loading(*env_.image())) return {.error_code = ErrorCode::COORDINATOR_LOAD_IN_PROGRESS};
   protocol::ListGroupsResponse response;
   shards_->read_all([&](const GroupShard& groups) { list_groups(groups.store, request, response); });
   return response;
@@ -532,7 +540,7 @@ protocol::DescribeGroupsResponse Coordinator::describe(const protocol::DescribeG
 }
 
 std::vector<GroupView> Coordinator::view_all() const {
-  const auto image = broker_.image();
+  const auto image = env_.image();
   std::vector<GroupView> views;
   visit_all_groups(*shards_, [&](const GroupStore& store, const std::string& id) {
     views.push_back(*view_with_current_offsets(store, id, WithMembers::no, *image));
@@ -543,13 +551,13 @@ std::vector<GroupView> Coordinator::view_all() const {
 std::optional<GroupView> Coordinator::view(const std::string& id) const {
   const GroupRuntime::Route route = shards_->find(id);
   if (!route.shard) return std::nullopt;
-  const auto image = broker_.image();
+  const auto image = env_.image();
   return route.shard->read<GroupShard>(
       [&](const GroupShard& groups) { return view_with_current_offsets(groups.store, id, WithMembers::yes, *image); });
 }
 
 std::vector<CommittedView> Coordinator::view_committed(const TopicPartition& partition) const {
-  const auto topic = broker_.image()->topic(partition.topic);
+  const auto topic = env_.image()->topic(partition.topic);
   std::vector<CommittedView> committed;
   visit_all_groups(*shards_, [&](const GroupStore& store, const std::string& id) {
     const CommittedOffset* offset = store.offsets().find(id, partition);
@@ -561,7 +569,7 @@ std::vector<CommittedView> Coordinator::view_committed(const TopicPartition& par
 }
 
 void Coordinator::visit_positions(const std::function<void(const GroupPositions&)>& visit) const {
-  const auto image = broker_.image();
+  const auto image = env_.image();
   std::vector<std::pair<PartitionId, Offset>> positions;
   visit_all_groups(*shards_, [&](const GroupStore& store, const std::string& id) {
     const OffsetStore::GroupOffsets& offsets = store.offsets().of_group(id);
@@ -582,7 +590,7 @@ void Coordinator::visit_positions(const std::function<void(const GroupPositions&
 
 PartitionId Coordinator::partition_for(std::string_view group_id) const {
   const std::int32_t partitions = shards_->partition_count();
-  return partition_of(group_id, partitions > 0 ? partitions : broker_.config().offsets_topic_num_partitions);
+  return partition_of(group_id, partitions > 0 ? partitions : env_.config.offsets_topic_num_partitions);
 }
 
 std::size_t Coordinator::count() const {

@@ -34,11 +34,16 @@
 
 namespace cordwood::broker {
 class Broker;
+class PartitionFlusher;
+class PartitionTable;
 class Partition;
 struct CommittedView;
 struct GroupPositions;
 struct GroupView;
 struct TxnMarker;
+namespace share_state {
+class Coordinator;
+}
 namespace coordinator {
 template <class Machine>
 class CoordinatorRuntime;
@@ -51,10 +56,16 @@ namespace cordwood::broker::groups {
 class DeletedTopics;
 class GroupShard;
 struct GroupEnvironment;
+namespace share {
+struct AdminDependencies;
+}
 using GroupRuntime = coordinator::CoordinatorRuntime<GroupShard>;
 
 class Coordinator {
  public:
+  Coordinator(const ServiceEnvironment& env, ClusterRole& role, const PartitionTable& partitions,
+              PartitionFlusher& flusher, share_state::Coordinator& share_coordinator);
+  // For released programs (compat/).
   explicit Coordinator(Broker& broker);
   ~Coordinator();
 
@@ -114,7 +125,10 @@ class Coordinator {
   // The partition of __consumer_offsets that stores a group, or that will store it once the topic exists.
   PartitionId partition_for(std::string_view group_id) const;
 
-  RaisableFeatures& raisable_features() { return raisable_features_; }
+  FeatureGate& features() { return features_; }
+  RaisableFeatures& raisable_features() { return features_.raisable(); }
+  // For the functions of share/offset_changes.h and share/offset_reader.h.
+  const share::AdminDependencies& share_admin() const { return *share_admin_; }
 
   // For operations and reads that have no method here.
   GroupRuntime& runtime() { return *shards_; }
@@ -124,11 +138,13 @@ class Coordinator {
   // For a cluster member. Returns the shards that were there before and still are.
   std::vector<std::shared_ptr<coordinator::Shard>> follow_leadership(const metadata::Image& image);
 
-  Broker& broker_;
-  RaisableFeatures raisable_features_;
+  const ServiceEnvironment& env_;
+  const ClusterRole& role_;
+  FeatureGate features_;
   std::shared_ptr<GroupEnvironment> environment_;
   std::shared_ptr<DeletedTopics> deleted_topics_;
   std::shared_ptr<GroupRuntime> shards_;  // the expiry timer holds it weakly
+  std::unique_ptr<const share::AdminDependencies> share_admin_;
 };
 
 }  // namespace cordwood::broker::groups

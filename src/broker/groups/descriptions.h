@@ -6,7 +6,7 @@
 #include <string>
 
 #include "broker/groups/group_store.h"
-#include "broker/view.h"
+#include "broker/groups/group_view.h"
 #include "protocol/messages/describe_groups.h"
 #include "protocol/messages/list_groups.h"
 

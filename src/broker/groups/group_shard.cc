@@ -3,26 +3,28 @@
 #include <utility>
 #include <variant>
 
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/groups/classic/responses.h"
 #include "broker/groups/offsets/offset_commit.h"
+#include "broker/role/cluster_role.h"
 
 namespace cordwood::broker::groups {
 
 using protocol::ErrorCode;
 
-std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker) {
-  const ClassicSettings classic{broker.config().group_initial_rebalance_delay_ms,
-                                static_cast<std::size_t>(broker.config().group_max_size)};
+std::shared_ptr<GroupEnvironment> make_group_environment(const ServiceEnvironment& env, const ClusterRole& role,
+                                                         share_state::Persister& persister) {
+  const ClassicSettings classic{env.config.group_initial_rebalance_delay_ms,
+                                static_cast<std::size_t>(env.config.group_max_size)};
   std::shared_ptr<GroupEnvironment> environment(new GroupEnvironment{
-      .clock = broker.clock(),
-      .random = broker.random(),
-      .logger = broker.logger(),
+      .clock = env.clock,
+      .random = env.random,
+      .logger = env.logger,
       .classic = classic,
-      .consumer = consumer::Environment::of(broker),
-      .is_cluster_member = broker.is_cluster_member(),
-      .share = share::Environment::of(broker),
-      .streams = streams::Environment::of(broker),
+      .consumer = consumer::Environment::of(env),
+      .is_cluster_member = role.can_fail_over(),
+      .share = share::Environment::of(env, role, persister),
+      .streams = streams::Environment::of(env),
   });
   return environment;
 }

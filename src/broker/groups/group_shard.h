@@ -53,12 +53,16 @@ struct GroupEnvironment {
   consumer::Environment consumer;
   // Until the broker has started, its coordinator reports the unserved groups of all shards in one warning.
   std::atomic<bool> has_started = false;
+  // ClusterRole::can_fail_over(). Uncommitted changes are then hidden, and unreadable groups are left to Kafka.
   bool is_cluster_member = false;
   metrics::Counter* offset_commits = nullptr;  // counts one per partition, if set
   // The defaults suit a shard without a broker. It has no share coordinator, so it can only replay share groups.
   share::Environment share{consumer.config, clock, logger, consumer.image, nullptr, consumer.rebalances};
   streams::Environment streams{consumer.config, clock, logger, consumer.image, consumer.rebalances};
 };
+std::shared_ptr<GroupEnvironment> make_group_environment(const ServiceEnvironment& env, const ClusterRole& role,
+                                                         share_state::Persister& persister);
+// For released programs (compat/).
 std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker);
 
 class GroupShard final : public coordinator::StateMachine {

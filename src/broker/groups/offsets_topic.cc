@@ -1,6 +1,6 @@
 #include "broker/groups/offsets_topic.h"
 
-#include "broker/coordinator/shard_table.h"
+#include "broker/common/key_partition.h"
 
 namespace cordwood::broker::groups {
 

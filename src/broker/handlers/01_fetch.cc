@@ -25,6 +25,7 @@
 #include "broker/replication/fetch_session.h"
 #include "broker/replication/repair/repair_rules.h"
 #include "broker/request_meter.h"
+#include "broker/role/cluster_role.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/security.h"
 
@@ -99,7 +100,8 @@ FetchSessionCache::Request session_request(const FetchRequest& request, std::int
 std::optional<IdleFollower> idle_follower_of(const Broker& broker, const FetchParams& params) {
   constexpr std::int64_t kMaxIdleMs = 1000;
   constexpr std::int64_t kChecksPerLagLimit = 8;
-  if (!params.reader.is_follower() || !broker.is_cluster_member() || params.min_bytes > 1) return std::nullopt;
+  if (!params.reader.is_follower() || params.min_bytes > 1) return std::nullopt;
+  if (!broker.cluster_role().has_followers()) return std::nullopt;
   const DurationMs max_idle{std::min(kMaxIdleMs, broker.config().replica_lag_time_max_ms.value / kChecksPerLagLimit)};
   return IdleFollower{NodeId{params.reader.replica_id}, to_ns(max_idle)};
 }
@@ -129,7 +131,8 @@ void plan_fetch(Broker& broker, Exchange exchange, std::optional<MemoryReservati
     params.reader.replica_id =
         exchange.version() >= kReplicaStateFrom ? request.replica_state.replica_id : request.replica_id;
     if (!memory) exchange.set_fetch_kind(params.reader.is_follower() ? FetchKind::follower : FetchKind::consumer);
-    if (broker.is_cluster_member() && fetch_from_held_replica(broker, exchange, request, params.reader.replica_id)) return;
+    const ClusterRole& role = broker.cluster_role();
+    if (role.repairs_replicas() && fetch_from_held_replica(broker, exchange, request, params.reader.replica_id)) return;
     params.reader.read_committed = request.isolation_level == 1;
     params.reader.by_topic_id = exchange.version() >= kFetchByIdFrom;
     if (params.reader.is_follower() &&
@@ -150,10 +153,10 @@ void plan_fetch(Broker& broker, Exchange exchange, std::optional<MemoryReservati
         std::clamp<std::int64_t>(request.max_bytes, 0, std::max<std::int64_t>(0, broker.config().fetch_max_bytes.value));
     if (exchange.meter()) apply_fetch_quotas(broker, exchange, params);
     params.min_bytes = std::min<std::int64_t>(request.min_bytes, params.max_bytes);
-    params.reader.is_repairing = params.reader.replica_id == kRepairingFetcher && broker.is_cluster_member();
+    params.reader.is_repairing = params.reader.replica_id == kRepairingFetcher && role.repairs_replicas();
     if (params.reader.is_follower()) {
       identify_follower(broker, request.replica_state.replica_epoch, params.reader);
-    } else if (broker.is_cluster_member() && exchange.version() >= kFetchFromFollowerFrom) {
+    } else if (role.has_followers() && exchange.version() >= kFetchFromFollowerFrom) {
       params.reader.may_read_follower = true;
       if (broker.config().replica_selector == ReplicaSelector::rack_aware) params.reader.rack = request.rack_id;
     }

@@ -21,6 +21,7 @@
 #include "broker/handlers/scratch.h"
 #include "broker/replication/leader/list_offsets_extension.h"
 #include "broker/request_meter.h"
+#include "broker/role/cluster_role.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/list_offsets.h"
 #include "storage/log/retention_outlook.h"
@@ -152,7 +153,8 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
 
   ErrorCode look_up(const TopicPartition& name, const ListOffsetsRequest::Partition& asked,
                     ListOffsetsResponse::Partition& into) {
-    const bool is_extension = asked.timestamp == kExpiringEndTimestamp && broker_.is_cluster_member() && request_.replica_id >= 0;
+    const bool is_extension = asked.timestamp == kExpiringEndTimestamp && request_.replica_id >= 0 &&
+                              broker_.cluster_role().has_other_brokers();
     if (!is_extension && !timestamp_is_served(asked.timestamp, exchange_.version())) return ErrorCode::UNSUPPORTED_VERSION;
     if (request_.isolation_level != 0 && request_.isolation_level != 1) return ErrorCode::UNKNOWN_SERVER_ERROR;
     Located located = locate(broker_, name.topic, name.partition);
@@ -184,7 +186,9 @@ class ListOffsetsCall : public std::enable_shared_from_this<ListOffsetsCall> {
   }
 
   // As in Kafka, any id but a consumer's does. A single node has no followers, and shows nobody unflushed records.
-  bool sees_log_end() const { return broker_.is_cluster_member() && request_.replica_id != kConsumerReplicaId; }
+  bool sees_log_end() const {
+    return broker_.cluster_role().has_followers() && request_.replica_id != kConsumerReplicaId;
+  }
 
   ErrorCode check_role(const Partition& partition, const ListOffsetsRequest::Partition& asked) const {
     return request_.replica_id == kDebuggingReplicaId ? partition.check_replica(asked.current_leader_epoch)
@@ -250,7 +254,7 @@ bool searches_a_log(const ListOffsetsRequest& request) {
 void handle_list_offsets(Broker& broker, Exchange exchange) {
   ListOffsetsRequest request;
   if (!exchange.decode(request)) return;
-  if (broker.is_cluster_member() && list_offsets_of_held_replica(broker, exchange, request)) return;
+  if (broker.cluster_role().repairs_replicas() && list_offsets_of_held_replica(broker, exchange, request)) return;
   if (!RequestWorker::is_current_thread() && searches_a_log(request)) {
     return run_on_worker(broker, std::move(exchange), handle_list_offsets);
   }

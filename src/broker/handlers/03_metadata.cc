@@ -13,10 +13,10 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/role/topic_creator.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "broker/security/security.h"
-#include "broker/topic_creation.h"
 #include "protocol/messages/metadata.h"
 
 namespace cordwood::broker {
@@ -42,8 +42,9 @@ class MetadataAnswer {
     brokers();
     topics();
     if (!missing_.empty()) {
-      create_missing_topics(broker_, std::move(missing_), kMaxAutoCreatedTopics, &exchange_.peer(),
-                            partition_gate(broker_.security().quotas().mutation_quota(exchange_)), exchange_.client_id());
+      const TopicRequester requester{&exchange_.peer(), exchange_.client_id(),
+                                     partition_gate(broker_.security().quotas().mutation_quota(exchange_))};
+      broker_.topic_creator().create_missing(std::move(missing_), kMaxAutoCreatedTopics, requester);
     }
     if (request_.include_cluster_authorized_operations) {
       response_.cluster_authorized_operations = cluster_operations(exchange_);
@@ -97,22 +98,10 @@ class MetadataAnswer {
   }
 
   void brokers() {
-    NodeId us = broker_.config().node_id;
     response_.cluster_id = broker_.metadata_source().cluster_id();
     response_.controller_id = controller_id_for_clients(broker_, *image_);
-    if (broker_.is_cluster_member()) return cluster_brokers();
-    if (!is_alive(*image_, us)) return;
-    auto& broker = response_.brokers.emplace_back();
-    auto [host, port] = broker_.advertised_for(exchange_.peer());
-    broker.node_id = us.value;
-    broker.host = host;
-    broker.port = port;
-    broker.rack = broker_.config().rack;
-  }
-
-  void cluster_brokers() {
-    for (const auto& [id, registration] : image_->brokers) {
-      if (registration.fenced) continue;
+    for (const NodeId id : broker_.cluster_role().live_brokers(*image_)) {
+      const metadata::BrokerRegistration& registration = image_->brokers.at(id);
       auto address = address_for_client(broker_, exchange_.peer(), registration);
       if (!address) continue;
       auto& broker = response_.brokers.emplace_back();

@@ -16,8 +16,9 @@
 #include "broker/groups/group_shard.h"
 #include "broker/handlers/api_table.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/role/cluster_role.h"
+#include "broker/role/topic_creator.h"
 #include "broker/share_state/coordinator.h"
-#include "broker/topic_creation.h"
 #include "broker/transactions/coordinator.h"
 #include "protocol/messages/find_coordinator.h"
 
@@ -31,8 +32,6 @@ enum KeyType : std::int8_t { kGroup = 0, kTransaction = 1, kShare = 2 };
 
 constexpr std::int16_t kSeveralKeysFrom = 4;
 constexpr std::int16_t kShareKeysFrom = 6;
-// A member responds with COORDINATOR_NOT_AVAILABLE if the controller takes longer than this to create the topic.
-constexpr DurationMs kMaxInternalTopicWait{1'000};
 
 const std::string& coordinator_topic(std::int8_t type) {
   static const std::string kGroups(metadata::kConsumerOffsets);
@@ -164,9 +163,11 @@ void handle_find_coordinator(Broker& broker, Exchange exchange) {
     return respond_with_coordinators(broker, exchange, request);
   }
   const auto lookup = std::make_shared<CoordinatorLookup>(std::move(exchange), std::move(request));
-  create_internal_topic(broker, topic, [&broker, lookup](ErrorCode) { lookup->respond(broker); });
-  if (!broker.is_cluster_member()) return;
-  broker.timers().schedule(broker.clock().monotonic() + to_ns(kMaxInternalTopicWait), [&broker, weak = std::weak_ptr(lookup)] {
+  broker.topic_creator().create(topic, [&broker, lookup](ErrorCode) { lookup->respond(broker); });
+  // After that time the response is COORDINATOR_NOT_AVAILABLE.
+  const std::optional<DurationMs> max_wait = broker.cluster_role().max_controller_wait();
+  if (!max_wait) return;
+  broker.timers().schedule(broker.clock().monotonic() + to_ns(*max_wait), [&broker, weak = std::weak_ptr(lookup)] {
     if (const auto late = weak.lock()) late->respond(broker);
   });
 }

@@ -10,7 +10,8 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/forwarding/advertised_apis.h"
 #include "broker/metadata/controller/node_descriptions.h"
-#include "broker/replication/leader/forgotten_batches.h"
+#include "broker/role/batch_search.h"
+#include "broker/role/cluster_role.h"
 #include "broker/telemetry/client_metrics.h"
 #include "protocol/messages/api_versions.h"
 
@@ -59,11 +60,7 @@ void handle_api_versions(Broker& broker, Exchange exchange) {
   response.error_code = metadata::check_api_versions(request, exchange.version(), broker.metadata_source().cluster_id(),
                                                      broker.config().node_id);
   if (response.error_code == ErrorCode::NONE) {
-    if (broker.is_cluster_member()) {
-      response.api_keys = member_api_keys(broker.controller_channel());
-    } else {
-      for (const ApiEntry& api : api_table()) response.api_keys.push_back(entry(api));
-    }
+    response.api_keys = advertised_api_keys(broker.cluster_role().controller_channel());
     if (!broker.client_metrics().is_advertised()) std::erase_if(response.api_keys, is_telemetry_api);
     broker.client_metrics().note_software(exchange.peer().connection_id, request.client_software_name,
                                           request.client_software_version);

@@ -8,11 +8,11 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
+#include "broker/role/single_node_role.h"
 #include "broker/security/acl/topic_access.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "broker/security/security.h"
-#include "broker/topic_creation.h"
 #include "protocol/messages/create_topics.h"
 
 namespace cordwood::broker {
@@ -40,8 +40,9 @@ void handle_create_topics(Broker& broker, Exchange exchange) {
   const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   submit_to_controller(broker, [&broker, request, response, waiting, quota](const metadata::Image& image) {
-    metadata::CreateTopicsDecision decided =
-        metadata::decide_create_topics(image, request->topics, topic_rules(broker, partition_gate(quota)));
+    const metadata::TopicRules rules =
+        own_topic_rules(broker.config(), broker.environment(), broker.controller(), partition_gate(quota));
+    metadata::CreateTopicsDecision decided = metadata::decide_create_topics(image, request->topics, rules);
     for (const metadata::CreatedTopic& topic : decided.topics) {
       response->topics.push_back(metadata::create_topics_entry(broker.config(), image, topic));
       hide_unauthorized_configs(*waiting, response->topics.back());

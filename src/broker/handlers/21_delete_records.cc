@@ -18,6 +18,7 @@
 #include "broker/handlers/partition_lookup.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/request_meter.h"
+#include "broker/role/cluster_role.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/delete_records.h"
 
@@ -68,7 +69,7 @@ struct DeleteRecordsCall {
   Exchange exchange;
   DeleteRecordsResponse response;
   MonotonicNs deadline;
-  std::vector<LowWatermarkWait> waits;  // empty on a single node
+  std::vector<LowWatermarkWait> waits;  // empty without followers
 };
 
 void checkpoint_and_respond(Broker& broker, DeleteRecordsCall& call) {
@@ -115,7 +116,7 @@ void handle_delete_records(Broker& broker, Exchange exchange) {
           denied ? Located{nullptr, ErrorCode::TOPIC_AUTHORIZATION_FAILED} : locate(broker, topic, PartitionId{index});
       answer.error_code = located.error;
       if (!located.partition) continue;
-      if (broker.is_cluster_member()) {
+      if (broker.cluster_role().has_followers()) {
         call->waits.push_back(
             {located.partition, call->response.topics.size() - 1, answers.partitions.size() - 1, Offset{offset}});
       }

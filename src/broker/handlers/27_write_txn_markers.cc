@@ -16,6 +16,7 @@
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
 #include "broker/replication/marker_channel.h"
+#include "broker/role/cluster_role.h"
 #include "protocol/messages/write_txn_markers.h"
 
 namespace cordwood::broker {
@@ -99,7 +100,7 @@ class WriteTxnMarkersCall : public std::enable_shared_from_this<WriteTxnMarkersC
   }
 
   ErrorCode error_for_coordinator(const TopicPartition& partition, ErrorCode error) const {
-    if (!broker_.is_cluster_member() || is_expected_by_coordinator(error)) return error;
+    if (!broker_.cluster_role().has_other_brokers() || is_expected_by_coordinator(error)) return error;
     if (error == ErrorCode::FENCED_LEADER_EPOCH || error == ErrorCode::UNKNOWN_LEADER_EPOCH) {
       return ErrorCode::NOT_LEADER_OR_FOLLOWER;
     }

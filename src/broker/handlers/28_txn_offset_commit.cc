@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/authorizer.h"
+#include "broker/groups/coordinator.h"
 #include "broker/groups/offsets/offset_commit.h"
 #include "broker/groups/offsets/transactional_commit.h"
 #include "broker/handlers/api_table.h"
@@ -26,8 +27,9 @@ void handle_txn_offset_commit(Broker& broker, Exchange exchange) {
   const auto waiting = std::make_shared<Exchange>(std::move(exchange));
   const groups::Caller caller{.version = waiting->version(),
                               .may_use_topic = authorized_topics(*waiting, Operation::read)};
-  groups::commit_in_transaction(broker, request, caller,
-                                [waiting](const Response& response) { waiting->answer(response); });
+  groups::commit_in_transaction(
+      {broker.service_environment(), broker.partitions(), broker.groups().runtime(), broker.verification_channel()},
+      request, caller, [waiting](const Response& response) { waiting->answer(response); });
 }
 
 }  // namespace cordwood::broker

@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "broker/handlers/api_table.h"
-#include "broker/security/acl/acl_change_handler.h"
+#include "broker/pipeline/acl_change_handler.h"
 
 namespace cordwood::broker {
 

@@ -6,11 +6,11 @@
 #include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/role/single_node_role.h"
 #include "broker/security/acl/topic_access.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "broker/security/security.h"
-#include "broker/topic_creation.h"
 #include "protocol/messages/create_partitions.h"
 
 namespace cordwood::broker {
@@ -57,8 +57,9 @@ void handle_create_partitions(Broker& broker, Exchange exchange) {
   const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   submit_to_controller(broker, [&broker, request, forbidden, waiting, quota](const metadata::Image& image) {
-    metadata::CreatePartitionsDecision decided =
-        metadata::decide_create_partitions(image, request->topics, topic_rules(broker, partition_gate(quota)));
+    const metadata::TopicRules rules =
+        own_topic_rules(broker.config(), broker.environment(), broker.controller(), partition_gate(quota));
+    metadata::CreatePartitionsDecision decided = metadata::decide_create_partitions(image, request->topics, rules);
     metadata::Controller::Decision decision;
     if (!request->validate_only) decision.records = std::move(decided.records);
     auto topics = std::make_shared<std::vector<GrownTopic>>(std::move(decided.topics));

@@ -2,8 +2,8 @@
 #include <utility>
 
 #include "broker/handlers/api_table.h"
+#include "broker/pipeline/token_submission.h"
 #include "broker/security/tokens/token_access.h"
-#include "broker/security/tokens/token_submission.h"
 
 namespace cordwood::broker {
 

@@ -53,7 +53,7 @@ void handle_update_features(Broker& broker, Exchange exchange) {
             update_features_response(*request, {ErrorCode::KAFKA_STORAGE_ERROR, outcome.error().message()}));
       }
       if (has_records) {
-        broker.groups().raisable_features().reload(broker);
+        broker.groups().features().reload();
         log_feature_levels(broker.logger(), *request, **outcome);
       }
       waiting->answer(update_features_response(*request, refusal));

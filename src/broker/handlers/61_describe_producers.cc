@@ -13,6 +13,7 @@
 #include "broker/handlers/partition_lookup.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/request_meter.h"
+#include "broker/role/cluster_role.h"
 #include "protocol/messages/describe_producers.h"
 
 namespace cordwood::broker {
@@ -34,9 +35,9 @@ struct DescribeProducersCall {
   std::atomic<std::size_t> producers = 0;  // in all partitions so far
 };
 
-// In a cluster any replica responds: `kafka-transactions describe-producers --broker-id` asks followers.
+// Any replica responds: `kafka-transactions describe-producers --broker-id` asks followers.
 ErrorCode check_describable(const Broker& broker, const Partition& partition) {
-  return broker.is_cluster_member() ? partition.check_replica(-1) : partition.check_leader(-1);
+  return broker.cluster_role().has_followers() ? partition.check_replica(-1) : partition.check_leader(-1);
 }
 
 // Returns null, and sets the error in `answer`, if the partition cannot be described.

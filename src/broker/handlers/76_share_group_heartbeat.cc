@@ -22,7 +22,8 @@ groups::share::OrRejection<void> check_share_heartbeat(Broker& broker, const Exc
                                                        const protocol::ShareGroupHeartbeatRequest& request) {
   using groups::share::Rejection;
   using protocol::ErrorCode;
-  if (!groups::is_available(broker, groups::GroupFeature::share)) return Rejection{ErrorCode::UNSUPPORTED_VERSION, ""};
+  if (!broker.groups().features().is_available(groups::GroupFeature::share))
+    return Rejection{ErrorCode::UNSUPPORTED_VERSION, ""};
   if (authorise(exchange, Operation::read, Resource::group, request.group_id) == Verdict::denied) {
     return Rejection{ErrorCode::GROUP_AUTHORIZATION_FAILED, ""};
   }
@@ -64,12 +65,12 @@ void handle_share_group_heartbeat(Broker& broker, Exchange exchange) {
   const auto waiting = std::make_shared<Exchange>(std::move(exchange));
   // Only a join can create a group.
   if (request.member_epoch != groups::share::kJoinEpoch) return run_share_heartbeat(broker, waiting, request);
-  groups::enable_on_first_use(broker, groups::GroupFeature::share,
-                              [&broker, waiting, request = std::move(request)](bool is_enabled) {
-                                if (is_enabled) return run_share_heartbeat(broker, waiting, request);
-                                waiting->answer(protocol::ShareGroupHeartbeatResponse{
-                                    .error_code = groups::first_use_error(broker, groups::GroupFeature::share)});
-                              });
+  broker.groups().features().enable_on_first_use(
+      groups::GroupFeature::share, [&broker, waiting, request = std::move(request)](bool is_enabled) {
+        if (is_enabled) return run_share_heartbeat(broker, waiting, request);
+        waiting->answer(protocol::ShareGroupHeartbeatResponse{
+            .error_code = broker.groups().features().first_use_error(groups::GroupFeature::share)});
+      });
 }
 
 }  // namespace cordwood::broker

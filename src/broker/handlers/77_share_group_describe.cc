@@ -41,7 +41,7 @@ bool may_describe_shared_topics(const Exchange& exchange, const groups::share::D
 groups::share::DescribedGroup describe_share_group(Broker& broker, const Exchange& exchange,
                                                    const metadata::Image& image, const std::string& group_id) {
   using protocol::ErrorCode;
-  if (!groups::is_available(broker, groups::GroupFeature::share)) {
+  if (!broker.groups().features().is_available(groups::GroupFeature::share)) {
     return undescribed_share_group(group_id, ErrorCode::UNSUPPORTED_VERSION);
   }
   if (authorise(exchange, Operation::describe, Resource::group, group_id) == Verdict::denied) {

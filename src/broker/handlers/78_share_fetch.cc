@@ -194,7 +194,7 @@ void handle_share_fetch(Broker& broker, Exchange exchange) {
   if (continues_large_share_session(broker, request)) return kHandleLarge(broker, std::move(exchange));
   share_fetch::ShareRequest work;
   if (!prepare_share_fetch(broker, exchange, request, work)) return;
-  share_fetch::run_share_request(broker, std::move(exchange), std::move(work), respond_to_share_fetch);
+  start_share_request(broker, std::move(exchange), std::move(work), respond_to_share_fetch);
 }
 
 }  // namespace cordwood::broker

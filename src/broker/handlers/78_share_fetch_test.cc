@@ -12,15 +12,16 @@
 #include "base/metrics/text_writer.h"
 #include "broker/authorizer.h"
 #include "broker/broker_testing.h"
+#include "broker/groups/coordinator.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/handlers/scratch.h"
 #include "broker/handlers/transactional_requests_testing.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication/delayed_operation.h"
+#include "broker/role/topic_creator.h"
 #include "broker/share_fetch/manager.h"
 #include "broker/share_fetch/session_cache.h"
 #include "broker/share_state/coordinator.h"
-#include "broker/topic_creation.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/create_partitions.h"
 #include "protocol/messages/delete_records.h"
@@ -91,8 +92,8 @@ class ShareFetchTest : public ::testing::Test {
     broker_.create_topic("t", 2);
     topic_ = broker_.topic_id("t");
     const auto is_enabled = std::make_shared<std::atomic<bool>>(false);
-    groups::enable_on_first_use(*broker_, groups::GroupFeature::share,
-                                [is_enabled](bool enabled) { *is_enabled = enabled; });
+    broker_->groups().features().enable_on_first_use(groups::GroupFeature::share,
+                                                     [is_enabled](bool enabled) { *is_enabled = enabled; });
     wait_until([&] { return is_enabled->load(); });
     for (const int partition : {0, 1}) initialize(partition, 1, 0);
   }
@@ -445,7 +446,7 @@ TEST_F(ShareFetchTest, WarnsIfTheStoredStateIsPastTheLogEnd) {
 TEST_F(ShareFetchTest, ReadCommittedWaitsForTheTransactionAndSkipsAnAbortedOne) {
   namespace txn = transactional_testing;
   set_group_config("share.isolation.level", "read_committed");
-  create_internal_topic(*broker_, std::string(metadata::kTransactionState), [](ErrorCode /*error*/) {});
+  broker_->topic_creator().create(std::string(metadata::kTransactionState), [](ErrorCode /*error*/) {});
   TestAnswer<protocol::InitProducerIdResponse> init;
   wait_until([&] {
     init = broker_.call<protocol::InitProducerIdResponse>(txn::init_request("tx", {60'000}), 4);

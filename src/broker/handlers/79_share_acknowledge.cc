@@ -63,7 +63,7 @@ void handle_share_acknowledge(Broker& broker, Exchange exchange) {
   ShareAcknowledgeRequest& request = decoded.get();
   share_fetch::ShareRequest work;
   if (!exchange.decode(request) || !prepare_share_acknowledge(broker, exchange, request, work)) return;
-  share_fetch::run_share_request(broker, std::move(exchange), std::move(work), respond_to_share_acknowledge);
+  start_share_request(broker, std::move(exchange), std::move(work), respond_to_share_acknowledge);
 }
 
 }  // namespace cordwood::broker

@@ -17,6 +17,7 @@
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/bounded_response.h"
 #include "broker/handlers/scratch.h"
+#include "broker/security/security.h"
 
 namespace cordwood::broker {
 namespace {
@@ -25,7 +26,7 @@ namespace streams = groups::streams;
 
 streams::OrRejection<void> check_streams_heartbeat(Broker& broker, const Exchange& exchange,
                                                    const streams::HeartbeatRequest& request) {
-  if (!groups::is_available(broker, groups::GroupFeature::streams)) {
+  if (!broker.groups().features().is_available(groups::GroupFeature::streams)) {
     return streams::Rejection{protocol::ErrorCode::UNSUPPORTED_VERSION, ""};
   }
   if (authorise(exchange, Operation::read, Resource::group, request.group_id) == Verdict::denied) {
@@ -45,7 +46,8 @@ void respond_to_streams_heartbeat(Broker& broker, Exchange& exchange, streams::H
     const DurationMs retry_backoff{std::int64_t{2} * result.response.heartbeat_interval_ms};
     streams::extend_status(result.response, streams::StatusCode::missing_internal_topics,
                            broker.scratch().streams_topic_creator.create(
-                               broker, exchange, result.incomplete_topology->missing_topics, retry_backoff));
+                               broker.clock(), broker.cluster_role(), broker.security().quotas(), exchange,
+                               result.incomplete_topology->missing_topics, retry_backoff));
   }
   respond_within_limit(broker, exchange, result.response);
 }
@@ -76,10 +78,10 @@ void handle_streams_group_heartbeat(Broker& broker, Exchange exchange) {
   const auto waiting = std::make_shared<Exchange>(std::move(exchange));
   // Only a join can create a group.
   if (request.member_epoch != groups::consumer::kJoinEpoch) return run_streams_heartbeat(broker, waiting, request);
-  groups::enable_on_first_use(
-      broker, groups::GroupFeature::streams, [&broker, waiting, request = std::move(request)](bool is_enabled) {
+  broker.groups().features().enable_on_first_use(
+      groups::GroupFeature::streams, [&broker, waiting, request = std::move(request)](bool is_enabled) {
         if (is_enabled) return run_streams_heartbeat(broker, waiting, request);
-        const protocol::ErrorCode error = groups::first_use_error(broker, groups::GroupFeature::streams);
+        const protocol::ErrorCode error = broker.groups().features().first_use_error(groups::GroupFeature::streams);
         waiting->answer(streams::to_heartbeat_response({error, ""}));
       });
 }

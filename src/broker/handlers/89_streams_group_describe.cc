@@ -49,7 +49,7 @@ groups::streams::OrRejection<DescribedStreamsGroup> describe_streams_group(Broke
                                                                            const std::string& group_id) {
   using groups::streams::Rejection;
   using protocol::ErrorCode;
-  if (!groups::is_available(broker, groups::GroupFeature::streams))
+  if (!broker.groups().features().is_available(groups::GroupFeature::streams))
     return Rejection{ErrorCode::UNSUPPORTED_VERSION, ""};
   if (authorise(exchange, Operation::describe, Resource::group, group_id) == Verdict::denied) {
     return Rejection{ErrorCode::GROUP_AUTHORIZATION_FAILED, ""};

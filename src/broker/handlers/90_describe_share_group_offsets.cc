@@ -10,6 +10,7 @@
 
 #include "broker/authorizer.h"
 #include "broker/broker.h"
+#include "broker/groups/coordinator.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/groups/share/async_loop.h"
 #include "broker/groups/share/offset_reader.h"
@@ -59,11 +60,11 @@ class ShareOffsetsCall : public std::enable_shared_from_this<ShareOffsetsCall> {
       if (request_.groups.size() == 1) return next();
       broker_.scratch().worker.post(broker_.clock(), next);
     };
-    groups::share::describe_offsets(broker_, query, std::move(finish));
+    groups::share::describe_offsets(broker_.groups().share_admin(), query, std::move(finish));
   }
 
   ErrorCode check_group(const std::string& group_id) const {
-    if (!groups::is_available(broker_, groups::GroupFeature::share)) return ErrorCode::UNSUPPORTED_VERSION;
+    if (!broker_.groups().features().is_available(groups::GroupFeature::share)) return ErrorCode::UNSUPPORTED_VERSION;
     const bool is_denied = authorise(exchange_, Operation::describe, Resource::group, group_id) == Verdict::denied;
     return is_denied ? ErrorCode::GROUP_AUTHORIZATION_FAILED : ErrorCode::NONE;
   }

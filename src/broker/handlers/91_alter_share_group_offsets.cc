@@ -8,6 +8,7 @@
 
 #include "broker/authorizer.h"
 #include "broker/broker.h"
+#include "broker/groups/coordinator.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/groups/share/offset_changes.h"
 #include "broker/handlers/api_table.h"
@@ -67,7 +68,7 @@ void handle_alter_share_group_offsets(Broker& broker, Exchange exchange) {
   using protocol::ErrorCode;
   protocol::AlterShareGroupOffsetsRequest request;
   if (!exchange.decode(request)) return;
-  if (!groups::is_available(broker, groups::GroupFeature::share)) {
+  if (!broker.groups().features().is_available(groups::GroupFeature::share)) {
     return reject_share_alteration(exchange, ErrorCode::UNSUPPORTED_VERSION);
   }
   if (authorise(exchange, Operation::read, Resource::group, request.group_id) == Verdict::denied) {
@@ -84,11 +85,12 @@ void handle_alter_share_group_offsets(Broker& broker, Exchange exchange) {
     waiting->answer(response);
   };
   // A request that cannot create a group is no first use.
-  if (request.group_id.empty() || request.topics.empty()) return groups::share::alter_offsets(broker, request, respond);
-  groups::enable_on_first_use(
-      broker, groups::GroupFeature::share, [&broker, waiting, respond, request = std::move(request)](bool is_enabled) {
-        if (is_enabled) return groups::share::alter_offsets(broker, request, respond);
-        reject_share_alteration(*waiting, groups::first_use_error(broker, groups::GroupFeature::share));
+  if (request.group_id.empty() || request.topics.empty())
+    return groups::share::alter_offsets(broker.groups().share_admin(), request, respond);
+  broker.groups().features().enable_on_first_use(
+      groups::GroupFeature::share, [&broker, waiting, respond, request = std::move(request)](bool is_enabled) {
+        if (is_enabled) return groups::share::alter_offsets(broker.groups().share_admin(), request, respond);
+        reject_share_alteration(*waiting, broker.groups().features().first_use_error(groups::GroupFeature::share));
       });
 }
 

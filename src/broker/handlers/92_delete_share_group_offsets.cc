@@ -6,6 +6,7 @@
 
 #include "broker/authorizer.h"
 #include "broker/broker.h"
+#include "broker/groups/coordinator.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/groups/share/offset_changes.h"
 #include "broker/handlers/api_table.h"
@@ -22,7 +23,8 @@ void handle_delete_share_group_offsets(Broker& broker, Exchange exchange) {
   const auto reject = [&](ErrorCode error) {
     exchange.answer(Response{.error_code = error, .error_message = std::string(protocol::default_message(error))});
   };
-  if (!groups::is_available(broker, groups::GroupFeature::share)) return reject(ErrorCode::UNSUPPORTED_VERSION);
+  if (!broker.groups().features().is_available(groups::GroupFeature::share))
+    return reject(ErrorCode::UNSUPPORTED_VERSION);
   if (authorise(exchange, Operation::remove, Resource::group, request.group_id) == Verdict::denied) {
     return reject(ErrorCode::GROUP_AUTHORIZATION_FAILED);
   }
@@ -37,13 +39,14 @@ void handle_delete_share_group_offsets(Broker& broker, Exchange exchange) {
   const auto waiting = std::make_shared<Exchange>(std::move(exchange));
   // A request in which every topic is denied must leave the log as it is.
   const bool is_denied = request.topics.empty() && !denied.empty();
-  const auto serve = is_denied ? groups::share::check_offset_deletion : groups::share::delete_offsets;
-  serve(broker, request, [waiting, denied = std::move(denied)](Response response) {
+  const auto respond = [waiting, denied = std::move(denied)](Response response) {
     if (response.error_code == ErrorCode::NONE) {
       response.responses.insert(response.responses.begin(), denied.begin(), denied.end());
     }
     waiting->answer(response);
-  });
+  };
+  if (is_denied) return groups::share::check_offset_deletion(broker.groups().share_admin(), request, respond);
+  groups::share::delete_offsets(broker.groups().share_admin(), request, respond);
 }
 
 }  // namespace cordwood::broker

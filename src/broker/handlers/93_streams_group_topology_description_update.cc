@@ -3,6 +3,7 @@
 // Kafka stores topology descriptions (KIP-1331) only in a Java plugin. Like Kafka without one, Cordwood never asks a
 // member for its description, and rejects one that arrives anyway.
 #include "broker/authorizer.h"
+#include "broker/groups/coordinator.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/handlers/api_table.h"
 #include "protocol/messages/streams_group_topology_description_update.h"
@@ -14,7 +15,7 @@ void handle_streams_group_topology_description_update(Broker& broker, Exchange e
   if (!exchange.decode(request)) return;
   protocol::StreamsGroupTopologyDescriptionUpdateResponse response;
   response.error_code = protocol::ErrorCode::UNSUPPORTED_VERSION;
-  if (!groups::is_available(broker, groups::GroupFeature::streams)) return exchange.answer(response);
+  if (!broker.groups().features().is_available(groups::GroupFeature::streams)) return exchange.answer(response);
   if (authorise(exchange, Operation::read, Resource::group, request.group_id) == Verdict::denied) {
     response.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
   } else {

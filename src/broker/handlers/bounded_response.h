@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "broker/api/request_limits.h"
 #include "broker/exchange.h"
 #include "broker/handlers/rejection.h"
-#include "broker/handlers/request_limits.h"
 #include "protocol/response_summary.h"
 #include "protocol/wire.h"
 

@@ -70,8 +70,8 @@ void alter_configs(Broker& broker, const Exchange& exchange, std::vector<Resourc
           configs::apply_logger_changes(broker.logger(), resources[i].changes);
         }
       }
-      const bool is_tls = refusal.code == ErrorCode::NONE && concerns_tls(broker, resources[i]);
-      if (is_tls) refusal = check_tls_alteration(broker, image, outcomes[i].records);
+      const bool is_tls = refusal.code == ErrorCode::NONE && concerns_tls(broker.config(), resources[i]);
+      if (is_tls) refusal = check_tls_alteration(broker.config(), broker.security().tls(), image, outcomes[i].records);
       if (refusal.code != ErrorCode::NONE || commit == Commit::no) continue;
       reloads_tls = reloads_tls || is_tls;
       for (metadata::ConfigRecord& record : outcomes[i].records) {

@@ -12,6 +12,7 @@
 #include "broker/handlers/rejection.h"
 #include "broker/handlers/scratch.h"
 #include "broker/request_meter.h"
+#include "broker/role/cluster_role.h"
 #include "protocol/request_scan.h"
 
 namespace cordwood::broker {
@@ -29,8 +30,8 @@ bool needs_scan(const ApiEntry& api, Exchange& exchange) {
 }
 
 Handler handler_for(const ApiEntry& api, const Broker& broker) {
-  const Handler forward = broker.is_cluster_member() ? forwarding_handler(api.key) : nullptr;
-  return forward != nullptr ? forward : api.handler;
+  const Handler forward = broker.cluster_role().is_own_controller() ? nullptr : forwarding_handler(api.key);
+  return forward != nullptr ? forward : handler_of(api);
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "broker/replication/leader/isr_manager.h"
 #include "broker/replication/leader/replica_tracker.h"
 #include "broker/replication/leader/replication_quotas.h"
+#include "broker/role/cluster_role.h"
 
 namespace cordwood::broker {
 
@@ -22,7 +23,7 @@ void identify_follower(Broker& broker, std::int64_t broker_epoch, FetchReader& r
 }
 
 void record_follower_positions(Broker& broker, const FetchReader& reader, std::span<const FetchPartition> partitions) {
-  if (!broker.is_cluster_member()) return;
+  if (!broker.cluster_role().has_followers()) return;
   const MonotonicNs now = broker.clock().monotonic();
   for (const FetchPartition& asked : partitions) {
     const std::shared_ptr<Partition> partition = locate_for_fetch(broker, reader, asked.key).partition;
@@ -46,7 +47,7 @@ void record_follower_positions(Broker& broker, const FetchReader& reader, std::s
 }
 
 bool is_follower_throttled(Broker& broker, const Partition& partition, NodeId follower) {
-  if (!broker.is_cluster_member()) return false;
+  if (!broker.cluster_role().has_followers()) return false;
   const ReplicationQuota& quota = broker.replication_quotas().leader();
   if (!quota.is_throttled(partition.name())) return false;
   bool is_in_sync = false;
@@ -56,7 +57,7 @@ bool is_follower_throttled(Broker& broker, const Partition& partition, NodeId fo
 
 void count_replicated_bytes(Broker& broker, Partition& partition, ByteCount bytes) {
   partition.count_replicated(bytes);
-  if (!broker.is_cluster_member()) return;
+  if (!broker.cluster_role().has_followers()) return;
   ReplicationQuota& quota = broker.replication_quotas().leader();
   if (quota.is_throttled(partition.name())) quota.record(bytes);
 }

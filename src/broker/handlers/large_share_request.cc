@@ -14,7 +14,6 @@
 namespace cordwood::broker {
 namespace {
 
-using share_fetch::RespondToShareRequest;
 using share_fetch::ShareRequest;
 
 // The request worker owns the other fields until the stage is `prepared`. If the event loop has abandoned the request
@@ -63,7 +62,7 @@ class SharePreparationWait final : public DelayedOperation {
     if (completion == Completion::disconnected) return exchange.close("disconnected");
     if (completion == Completion::shut_down) return exchange.close("the broker is shutting down");
     const MeteredWork work(exchange.meter());
-    share_fetch::run_share_request(broker_, std::move(exchange), std::move(preparation_->request), respond_);
+    start_share_request(broker_, std::move(exchange), std::move(preparation_->request), respond_);
   }
 
   Broker& broker_;

@@ -14,6 +14,7 @@
 
 #include "base/types.h"
 #include "broker/exchange.h"
+#include "broker/handlers/share_requests.h"
 #include "broker/share_fetch/delayed_request.h"
 
 namespace cordwood::broker {
@@ -27,13 +28,13 @@ using PrepareShareRequest = std::function<bool(Broker&, Exchange&, share_fetch::
 
 // Steps 1 and 2. `prepare` is kept until the acknowledgements have been applied, so it may own the decoded request.
 void prepare_share_request_on_worker(Broker& broker, Exchange exchange, PrepareShareRequest prepare,
-                                     share_fetch::RespondToShareRequest respond);
+                                     RespondToShareRequest respond);
 // Step 3.
 void respond_to_share_request_on_worker(Broker& broker, Exchange exchange, share_fetch::ShareRequest request,
-                                        share_fetch::RespondToShareRequest respond);
+                                        RespondToShareRequest respond);
 
 // All steps. `Prepare` is like PrepareShareRequest, with the decoded request as its third argument.
-template <class Request, auto Prepare, share_fetch::RespondToShareRequest Respond>
+template <class Request, auto Prepare, RespondToShareRequest Respond>
 void handle_large_share_request(Broker& broker, Exchange exchange) {
   using share_fetch::ShareRequest;
   prepare_share_request_on_worker(

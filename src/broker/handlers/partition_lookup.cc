@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/role/cluster_role.h"
+
 namespace cordwood::broker {
 namespace {
 
@@ -17,7 +19,7 @@ ErrorCode why_not_here(Broker& broker, std::string_view topic, PartitionId parti
   // Clients learn of a new partition from the metadata while its log is still being created.
   if (!broker.partitions().has_failed(topic, partition)) return ErrorCode::NOT_LEADER_OR_FOLLOWER;
   const auto is_offline = [](const storage::LogDirectory& directory) { return directory.offline.has_value(); };
-  if (broker.is_cluster_member() && std::ranges::none_of(broker.logs().directories(), is_offline)) {
+  if (broker.cluster_role().can_fail_over() && std::ranges::none_of(broker.logs().directories(), is_offline)) {
     return ErrorCode::NOT_LEADER_OR_FOLLOWER;
   }
   return ErrorCode::KAFKA_STORAGE_ERROR;

@@ -6,8 +6,8 @@
 #include <cerrno>
 #include <functional>
 
+#include "broker/api/throttle.h"
 #include "broker/broker_testing.h"
-#include "broker/pipeline/throttle.h"
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
 

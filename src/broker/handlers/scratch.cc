@@ -4,9 +4,9 @@
 #include <string>
 
 #include "base/threads/spares.h"
+#include "broker/api/request_limits.h"
 #include "broker/handlers/fetch_memory.h"
 #include "broker/handlers/rejected_batches.h"
-#include "broker/handlers/request_limits.h"
 
 namespace cordwood::broker {
 namespace {

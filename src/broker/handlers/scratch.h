@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "broker/groups/streams/topology/internal_topic_creator.h"
-#include "broker/handlers/forwarding/remote_topic_creator.h"
 #include "broker/handlers/produce_turn.h"
 #include "broker/handlers/request_worker.h"
 #include "protocol/messages/fetch.h"
@@ -69,7 +68,6 @@ struct HandlerScratch {
   std::unique_ptr<FetchMemory> fetch_memory;
   // The limits on entries, text and responses are divided by this (request_limits.h).
   const std::int64_t limit_divisor;
-  RemoteTopicCreator topic_creator;  // only for a cluster member
   groups::streams::InternalTopicCreator streams_topic_creator;
   RequestWorker worker;
   ByteCount max_whole_batch;  // on an event loop; set at the start

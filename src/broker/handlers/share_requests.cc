@@ -1,8 +1,10 @@
 #include "broker/handlers/share_requests.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "broker/authorizer.h"
+#include "broker/groups/coordinator.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/groups/share/admission.h"
 
@@ -10,12 +12,17 @@ namespace cordwood::broker {
 
 using protocol::ErrorCode;
 
+void start_share_request(Broker& broker, Exchange exchange, share_fetch::ShareRequest request,
+                         RespondToShareRequest respond) {
+  // Two pointers fit into a std::function, so this allocates nothing.
+  share_fetch::run_share_request(
+      broker.share_partitions(), std::move(exchange), std::move(request),
+      [&broker, respond](Exchange& same, share_fetch::ShareRequest& served) { respond(broker, same, served); });
+}
+
 ErrorCode check_share_member(Broker& broker, const Exchange& exchange, const std::optional<std::string>& group_id,
                              const std::optional<std::string>& member_id) {
-  // In a local cluster, another broker may have raised the level a moment ago, and clients give up on this error.
-  const bool is_served = broker.is_cluster_member() ? groups::is_available(broker, groups::GroupFeature::share)
-                                                    : groups::is_enabled(broker, groups::GroupFeature::share);
-  if (!is_served) return ErrorCode::UNSUPPORTED_VERSION;
+  if (!broker.groups().features().may_be_enabled(groups::GroupFeature::share)) return ErrorCode::UNSUPPORTED_VERSION;
   if (!group_id) return ErrorCode::INVALID_REQUEST;
   if (authorise(exchange, Operation::read, Resource::group, *group_id) == Verdict::denied) {
     return ErrorCode::GROUP_AUTHORIZATION_FAILED;

@@ -10,7 +10,7 @@
 #include "base/threads/spares.h"
 #include "broker/exchange.h"
 #include "broker/handlers/partition_lookup.h"
-#include "broker/share_fetch/acknowledgements.h"
+#include "broker/share_fetch/delayed_request.h"
 
 namespace cordwood::broker {
 
@@ -33,6 +33,13 @@ class ReusedShareRequest {
   const bool is_small_;
   Request request_ = Spares<Request>::take();
 };
+
+// Encodes and sends the response, as a share_fetch::ShareResponder does.
+using RespondToShareRequest = void (*)(Broker&, Exchange&, share_fetch::ShareRequest&);
+
+// Passes an admitted request to the broker's share partitions.
+void start_share_request(Broker& broker, Exchange exchange, share_fetch::ShareRequest request,
+                         RespondToShareRequest respond);
 
 // Checks the feature, the group with its ACL, and the member ID. Returns the error for the whole request.
 protocol::ErrorCode check_share_member(Broker& broker, const Exchange& exchange,

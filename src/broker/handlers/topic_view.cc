@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/authorizer.h"
+#include "broker/role/cluster_role.h"
 
 namespace cordwood::broker {
 
@@ -83,13 +84,9 @@ std::optional<std::pair<std::string, std::int32_t>> address_for_client(const Bro
 }
 
 std::int32_t controller_id_for_clients(Broker& broker, const metadata::Image& image) {
-  const NodeId us = broker.config().node_id;
-  if (!broker.is_cluster_member()) return is_alive(image, us) ? us.value : -1;
-  std::vector<std::int32_t> alive;
-  for (const auto& [id, registration] : image.brokers) {
-    if (!registration.fenced) alive.push_back(id.value);
-  }
-  return alive.empty() ? -1 : alive[broker.random().below(alive.size())];
+  const std::vector<NodeId> live = broker.cluster_role().live_brokers(image);
+  if (live.empty()) return -1;
+  return live[live.size() == 1 ? 0 : broker.random().below(live.size())].value;
 }
 
 }  // namespace cordwood::broker

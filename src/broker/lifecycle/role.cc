@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/mutex.h"
+#include "broker/common/worker_executor.h"
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/cluster_settings.h"
 #include "broker/configs/listeners.h"
@@ -14,7 +15,6 @@
 #include "broker/dynamic_settings.h"
 #include "broker/groups/coordinator.h"
 #include "broker/lifecycle/failure_monitor.h"
-#include "broker/lifecycle/worker_executor.h"
 #include "broker/metadata/log/start_reserve.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/share_fetch/manager.h"
@@ -69,7 +69,7 @@ Executor* Role::shared_executor() const {
 
 void Role::apply_dynamic_settings(const metadata::Image& before, const metadata::Image& after) const {
   const Config& config = broker_.config();
-  broker_.verifies_transactions_ = is_partition_verification_enabled(config, after);
+  broker_.transactions().enable_verification(is_partition_verification_enabled(config, after));
   for (const std::string& warning : dynamic_setting_warnings(config, before, after)) {
     broker_.logger().warn("{}", warning);
   }

@@ -1,5 +1,6 @@
-// The part of a broker that differs between a single node and a cluster member: where the metadata comes from, and in
-// which order the services start and stop. The protected methods are the steps that both have in common.
+// Starts and stops the parts of a broker, and passes each metadata image to them. A single node and a cluster member do
+// that in different orders; the protected methods are the steps that both have in common. The parts themselves see only
+// a ClusterRole (role/cluster_role.h).
 //
 // Life cycle, driven by Broker:
 //   1. The role is opened. The logs and executors exist, but the partitions and coordinators do not.

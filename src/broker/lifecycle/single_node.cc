@@ -2,12 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <cstdint>
+#include <memory>
 #include <utility>
 
 #include "broker/configs/cluster_settings.h"
 #include "broker/groups/coordinator.h"
 #include "broker/metadata/controller/sole_voter.h"
 #include "broker/metadata/log/start_reserve.h"
+#include "broker/role/single_node_role.h"
 #include "broker/security/security.h"
 #include "broker/share_state/coordinator.h"
 #include "broker/transactions/coordinator.h"
@@ -28,6 +31,10 @@ metadata::ControllerOptions embedded_controller_options(const Config& config) {
 
 }  // namespace
 
+SingleNode::SingleNode(Broker& broker) : Role(broker) {}
+
+SingleNode::~SingleNode() = default;
+
 Result<std::unique_ptr<SingleNode>> SingleNode::open(Broker& broker) {
   std::unique_ptr<SingleNode> node(new SingleNode(broker));
   metadata::ControllerOptions options = embedded_controller_options(broker.config());
@@ -36,7 +43,12 @@ Result<std::unique_ptr<SingleNode>> SingleNode::open(Broker& broker) {
   };
   options.executor = node->shared_executor();
   node->controller_ = TRY(metadata::Controller::open(broker.environment(), broker.logs(), std::move(options)));
+  node->cluster_role_ = std::make_unique<SingleNodeRole>(broker.config(), broker.environment(), *node->controller_);
   return node;
+}
+
+ClusterRole& SingleNode::cluster_role() {
+  return *cluster_role_;
 }
 
 Result<void> SingleNode::start(Broker::StartOptions options) {
@@ -65,7 +77,9 @@ Result<void> SingleNode::load_logs(Broker::StartOptions options) {
   callbacks.grace = options.loading_grace;
   callbacks.loaded_late = [this](const TopicPartition& partition) { log_loaded_late(partition); };
   TRY(broker().logs().load(std::move(callbacks)));
-  skip_producer_ids_in_use(broker());
+  const std::int64_t first_unused_id = survey_producers(broker().logs(), *broker().environment().fs,
+                                                        *controller_->image(), broker().transactions().loaded_epochs());
+  skip_producer_ids_below(*cluster_role_, broker().producer_ids(), first_unused_id);
   // The controller's thread is also told of logs that load late, so the two cannot overlap.
   controller_->run_between_changes(
       [this](const metadata::Image&) { broker().partitions().begin_with(controller_->image()); });
@@ -74,7 +88,10 @@ Result<void> SingleNode::load_logs(Broker::StartOptions options) {
 }
 
 void SingleNode::log_loaded_late(const TopicPartition& partition) {
-  skip_producer_ids_of(broker(), partition);
+  if (const std::shared_ptr<storage::PartitionLog> log = broker().logs().find(partition)) {
+    skip_producer_ids_below(*cluster_role_, broker().producer_ids(),
+                            survey_producers(*log, broker().transactions().loaded_epochs()));
+  }
   broker().log_mover().log_loaded(partition);
   controller_->run_between_changes([this, partition](const metadata::Image& image) {
     broker().partitions().log_loaded(partition, image);
@@ -108,9 +125,7 @@ Result<void> SingleNode::shut_down() {
 }
 
 std::int64_t SingleNode::broker_epoch() const {
-  const std::shared_ptr<const metadata::Image> image = controller_->image();
-  const auto registration = image->brokers.find(broker().config().node_id);
-  return registration == image->brokers.end() ? -1 : registration->second.epoch;
+  return cluster_role_->broker_epoch();
 }
 
 void SingleNode::allocate_producer_ids(std::function<void(Result<ProducerIdAllocator::Block>)> done) {

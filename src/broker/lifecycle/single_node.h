@@ -1,4 +1,4 @@
-// The role of a broker that is its own controller. Its start() returns when requests can be served.
+// Starts and stops a broker that is its own controller. Its start() returns when requests can be served.
 #pragma once
 
 #include <atomic>
@@ -9,12 +9,16 @@
 
 namespace cordwood::broker {
 
+class SingleNodeRole;
+
 class SingleNode final : public Role {
  public:
   // Formats empty directories and replays the metadata log. Errors: those of metadata::Controller::open().
   static Result<std::unique_ptr<SingleNode>> open(Broker& broker);
+  ~SingleNode() override;
 
   metadata::Controller& controller() { return *controller_; }
+  ClusterRole& cluster_role();
 
   Result<void> start(Broker::StartOptions options) override;
   Result<void> shut_down() override;
@@ -30,12 +34,13 @@ class SingleNode final : public Role {
   void directory_failed(Uuid directory) override { controller_->directory_failed(directory); }
 
  private:
-  explicit SingleNode(Broker& broker) : Role(broker) {}
+  explicit SingleNode(Broker& broker);
   void on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
   Result<void> load_logs(Broker::StartOptions options);
   void log_loaded_late(const TopicPartition& partition);
   Result<void> lead();
 
+  std::unique_ptr<SingleNodeRole> cluster_role_;  // outlives the controller's thread, which calls it
   std::unique_ptr<metadata::Controller> controller_;
   // Each is set once during the start. From then on, those services follow every change of the image.
   std::atomic<bool> partitions_follow_ = false;

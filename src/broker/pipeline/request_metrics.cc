@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "base/metrics/registry.h"
-#include "broker/handlers/api_table.h"
+#include "broker/api/served_apis.h"
 
 namespace cordwood::broker {
 namespace {
@@ -27,7 +27,7 @@ constexpr std::size_t error_label_index(protocol::ErrorCode code) {
 
 metrics::Label request_label() {
   metrics::Label label{"request", {}};
-  for (const ApiEntry& api : member_api_table()) label.values.emplace_back(api.name);
+  for (const ApiEntry& api : api_table()) label.values.emplace_back(api.name);
   return label;
 }
 
@@ -38,7 +38,7 @@ metrics::Label request_label_with_fetch_kinds() {
 }
 
 std::size_t fetch_kind_series(FetchKind kind) {
-  return member_api_table().size() + static_cast<std::size_t>(kind);
+  return api_table().size() + static_cast<std::size_t>(kind);
 }
 
 // These use no log, or report its failure as an error of the coordinator.
@@ -87,7 +87,7 @@ RequestMetrics::RequestMetrics(metrics::Registry& registry)
                                       {{"reason", {"malformed_header", "unknown_api", "unsupported_version"}}}})) {
   // An alert must see the first of these errors as an increase.
   constexpr std::size_t kStorageErrorIndex = error_label_index(protocol::ErrorCode::KAFKA_STORAGE_ERROR);
-  const auto apis = member_api_table();
+  const auto apis = api_table();
   for (std::size_t api = 0; api < apis.size(); ++api) {
     if (std::ranges::count(kApisWithoutStorageErrors, std::string_view(apis[api].name)) > 0) continue;
     errors_.print_from_zero(api * kAllErrorCodes.size() + kStorageErrorIndex);

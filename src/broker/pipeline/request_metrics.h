@@ -26,7 +26,7 @@ enum class UnservedReason { malformed_header, unknown_api, unsupported_version }
 
 enum class FetchKind : std::uint8_t;  // broker/exchange.h
 
-// Every `api` parameter is an index into member_api_table().
+// Every `api` parameter is an index into api_table().
 class RequestMetrics {
  public:
   // `registry` must outlive this object.

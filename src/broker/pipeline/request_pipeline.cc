@@ -99,7 +99,7 @@ DurationMs RequestPipeline::complete(const Exchange& exchange, Exchange::Ending 
 }
 
 std::uint64_t RequestPipeline::received(std::int16_t api_key) const {
-  const ApiEntry* api = find_member_api(api_key);
+  const ApiEntry* api = find_api(api_key);
   return api == nullptr ? 0 : metrics_.received(index_in_api_table(*api));
 }
 

@@ -18,10 +18,10 @@
 
 #include "base/clock.h"
 #include "base/types.h"
+#include "broker/api/throttle.h"
 #include "broker/authorizer.h"
 #include "broker/exchange.h"
 #include "broker/pipeline/request_metrics.h"
-#include "broker/pipeline/throttle.h"
 #include "protocol/exchange.h"
 #include "protocol/response_summary.h"
 

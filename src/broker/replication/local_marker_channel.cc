@@ -5,9 +5,11 @@
 #include <vector>
 
 #include "base/io_pool.h"
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication/marker_results.h"
+#include "broker/replication/partition_flusher.h"
+#include "broker/replication/partition_table.h"
 
 namespace cordwood::broker {
 
@@ -20,8 +22,15 @@ constexpr DurationMs kMarkerReplicationTimeout{30'000};
 
 }  // namespace
 
-LocalMarkerChannel::LocalMarkerChannel(Broker& broker, OffsetsMarkerWriter write_offsets_marker)
-    : broker_(broker), write_offsets_marker_(std::move(write_offsets_marker)), waits_(broker.timers()) {}
+LocalMarkerChannel::LocalMarkerChannel(const ServiceEnvironment& env, const PartitionTable& partitions,
+                                       PartitionFlusher& flusher, LogFailures& failures,
+                                       OffsetsMarkerWriter write_offsets_marker)
+    : env_(env),
+      partitions_(partitions),
+      flusher_(flusher),
+      failures_(failures),
+      write_offsets_marker_(std::move(write_offsets_marker)),
+      waits_(env.timers) {}
 
 void LocalMarkerChannel::write(const TxnMarker& marker, std::span<const TopicPartition> partitions, Done done) {
   const auto results = std::make_shared<MarkerResults>(partitions.size(), std::move(done));
@@ -32,10 +41,10 @@ void LocalMarkerChannel::write(const TxnMarker& marker, std::span<const TopicPar
 }
 
 void LocalMarkerChannel::write_one(const TxnMarker& marker, const TopicPartition& name, PartitionDone done) {
-  const std::shared_ptr<Partition> partition = broker_.partitions().find(name);
+  const std::shared_ptr<Partition> partition = partitions_.find(name);
   if (!partition) {
     // A partition whose log is loading or offline still needs its marker.
-    const bool exists = broker_.image()->partition(name) != nullptr;
+    const bool exists = env_.image()->partition(name) != nullptr;
     return done(exists ? ErrorCode::NOT_LEADER_OR_FOLLOWER : ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
   }
   if (name.topic == metadata::kConsumerOffsets) {
@@ -55,7 +64,7 @@ void LocalMarkerChannel::write_one(const TxnMarker& marker, const TopicPartition
 void LocalMarkerChannel::append(const TxnMarker& marker, const std::shared_ptr<Partition>& partition,
                                 PartitionDone done) {
   constexpr auto kOrigin = storage::AppendOrigin::coordinator;
-  ByteVector bytes = encode_marker(marker, broker_.clock().now());
+  ByteVector bytes = encode_marker(marker, env_.clock.now());
   const MutableBytesView batch(bytes);
   const storage::TransactionRules rules = append_rules_of(marker);
   if (const auto appended = partition->try_append_all(std::span(&batch, 1), kOrigin, std::span(&rules, 1))) {
@@ -68,7 +77,7 @@ void LocalMarkerChannel::append(const TxnMarker& marker, const std::shared_ptr<P
         acknowledge(partition, appended.front(), std::move(done));
       });
   // The pool stops only at shutdown, when no client depends on this thread any more.
-  if (!broker_.io_pool().post(partition->write_lane(), [partition] { partition->write_queued(); })) {
+  if (!env_.io_pool.post(partition->write_lane(), [partition] { partition->write_queued(); })) {
     partition->write_queued();
   }
 }
@@ -77,24 +86,24 @@ void LocalMarkerChannel::acknowledge(const std::shared_ptr<Partition>& partition
                                      PartitionDone done) {
   if (appended.code != ErrorCode::NONE) {
     if (appended.code == ErrorCode::KAFKA_STORAGE_ERROR && appended.error) {
-      broker_.log_failed(*partition->log(), *appended.error);
+      failures_.report(*partition->log(), *appended.error);
     }
     return done(appended.code);
   }
   const Offset end = next(appended.last_offset);
   const LeaderEpoch epoch = appended.leader_epoch;
   if (!appended.flush_to) return wait_for_replicas(partition, epoch, end, std::move(done));
-  broker_.when_flushed(partition,
-                       [this, partition, epoch, end, done = std::move(done)](const Result<void>& flushed) mutable {
-                         if (!flushed) return done(ErrorCode::KAFKA_STORAGE_ERROR);
-                         wait_for_replicas(partition, epoch, end, std::move(done));
-                       });
+  flusher_.when_flushed(partition,
+                        [this, partition, epoch, end, done = std::move(done)](const Result<void>& flushed) mutable {
+                          if (!flushed) return done(ErrorCode::KAFKA_STORAGE_ERROR);
+                          wait_for_replicas(partition, epoch, end, std::move(done));
+                        });
 }
 
 void LocalMarkerChannel::wait_for_replicas(const std::shared_ptr<Partition>& partition, LeaderEpoch appended_in,
                                            Offset end, PartitionDone done) {
   if (const std::optional<ErrorCode> outcome = partition->replication_outcome(appended_in, end)) return done(*outcome);
-  const MonotonicNs deadline = broker_.clock().monotonic() + to_ns(kMarkerReplicationTimeout);
+  const MonotonicNs deadline = env_.clock.monotonic() + to_ns(kMarkerReplicationTimeout);
   waits_.wait(partition, appended_in, end, deadline, std::move(done));
 }
 

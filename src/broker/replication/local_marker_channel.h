@@ -21,6 +21,10 @@
 namespace cordwood::broker {
 
 class Broker;
+class LogFailures;
+class PartitionFlusher;
+class PartitionTable;
+struct ServiceEnvironment;
 
 class LocalMarkerChannel final : public MarkerChannel {
  public:
@@ -29,7 +33,9 @@ class LocalMarkerChannel final : public MarkerChannel {
   // decides on the offsets that are pending in its memory. It must behave like write(), for one partition.
   using OffsetsMarkerWriter = std::function<void(PartitionId, const TxnMarker&, PartitionDone)>;
 
-  // The broker's timers must exist already. Its other parts are first used by write().
+  LocalMarkerChannel(const ServiceEnvironment& env, const PartitionTable& partitions, PartitionFlusher& flusher,
+                     LogFailures& failures, OffsetsMarkerWriter write_offsets_marker);
+  // For released programs (compat/).
   LocalMarkerChannel(Broker& broker, OffsetsMarkerWriter write_offsets_marker);
 
   void write(const TxnMarker& marker, std::span<const TopicPartition> partitions, Done done) override;
@@ -46,7 +52,10 @@ class LocalMarkerChannel final : public MarkerChannel {
   void wait_for_replicas(const std::shared_ptr<Partition>& partition, LeaderEpoch appended_in, Offset end,
                          PartitionDone done);
 
-  Broker& broker_;
+  const ServiceEnvironment& env_;
+  const PartitionTable& partitions_;
+  PartitionFlusher& flusher_;
+  LogFailures& failures_;
   const OffsetsMarkerWriter write_offsets_marker_;
   HighWatermarkWaits waits_;
 };

@@ -8,8 +8,8 @@
 #include "base/text/log_escape.h"
 #include "base/text/strings.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/security/listener_settings.h"
 #include "broker/configs/security/security_settings.h"
-#include "broker/security/listener_settings.h"
 #include "security/java_options.h"
 
 namespace cordwood::broker {

@@ -3,24 +3,23 @@
 #include <algorithm>
 #include <string>
 
-#include "broker/broker.h"
+#include "broker/configs/cluster_settings.h"
 #include "broker/configs/listeners.h"
-#include "broker/security/security.h"
 #include "broker/security/tls/listener_tls.h"
 
 namespace cordwood::broker {
 
-bool concerns_tls(const Broker& broker, const configs::ResourceChange& resource) {
+bool concerns_tls(const Config& config, const configs::ResourceChange& resource) {
   if (resource.type != static_cast<std::int8_t>(metadata::ResourceType::broker) || resource.name.empty()) return false;
-  const Config& config = broker.config();
   return std::ranges::any_of(config.listeners, protocol::uses_tls, configs::security_protocol_of) ||
-         (config.is_cluster_member && uses_tls(configs::security_protocol_of(config.controller_listener)));
+         (configs::connects_to_other_nodes(config) &&
+          uses_tls(configs::security_protocol_of(config.controller_listener)));
 }
 
-metadata::Refusal check_tls_alteration(const Broker& broker, const metadata::Image& image,
+metadata::Refusal check_tls_alteration(const Config& config, const ListenerTls& tls, const metadata::Image& image,
                                        const std::vector<metadata::ConfigRecord>& records) {
   const metadata::ConfigResource all{metadata::ResourceType::broker, ""};
-  const metadata::ConfigResource own{metadata::ResourceType::broker, std::to_string(broker.config().node_id.value)};
+  const metadata::ConfigResource own{metadata::ResourceType::broker, std::to_string(config.node_id.value)};
   metadata::Image proposed;
   proposed.configs = {{all, image.config(all)}, {own, image.config(own)}};
   for (const metadata::ConfigRecord& record : records) {
@@ -30,7 +29,7 @@ metadata::Refusal check_tls_alteration(const Broker& broker, const metadata::Ima
       proposed.configs[own].erase(record.name);
     }
   }
-  const Result<void> valid = broker.security().tls().validate(proposed);
+  const Result<void> valid = tls.validate(proposed);
   return valid ? metadata::Refusal{} : metadata::invalid_request(valid.error().message());
 }
 

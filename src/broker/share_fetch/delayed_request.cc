@@ -6,11 +6,10 @@
 #include <utility>
 
 #include "base/io_pool.h"
-#include "broker/broker.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/request_meter.h"
 #include "broker/security/quotas/client_quotas.h"
-#include "broker/security/security.h"
+#include "broker/share_fetch/dependencies.h"
 #include "broker/share_fetch/manager.h"
 #include "broker/share_fetch/session_cache.h"
 
@@ -42,12 +41,13 @@ class TopicTally {
 // Only the callbacks of the acknowledgements and the reads from disk run outside the event loop.
 class DelayedShareRequest final : public DelayedOperation {
  public:
-  DelayedShareRequest(Broker& broker, Exchange exchange, ShareRequest request, RespondToShareRequest respond)
-      : DelayedOperation(broker.delayed_operations(), exchange.peer()),
-        broker_(broker),
+  DelayedShareRequest(Manager& manager, Exchange exchange, ShareRequest request, ShareResponder respond)
+      : DelayedOperation(manager.dependencies().delayed_operations, exchange.peer()),
+        manager_(manager),
+        deps_(manager.dependencies()),
         exchange_(std::move(exchange)),
         request_(std::move(request)),
-        respond_(respond),
+        respond_(std::move(respond)),
         is_overdue_(request_.max_wait.value <= 0) {}
 
   void run() {
@@ -92,7 +92,7 @@ class DelayedShareRequest final : public DelayedOperation {
     const MeteredWork work(exchange_.meter());
     if (request_.session ? try_fetch() : is_overdue_) return true;
     if (!std::exchange(has_deadline_, true) && !is_overdue_) {
-      set_deadline(broker_.clock().monotonic() + to_ns(request_.max_wait));
+      set_deadline(deps_.env.clock.monotonic() + to_ns(request_.max_wait));
     }
     return false;
   }
@@ -127,13 +127,13 @@ class DelayedShareRequest final : public DelayedOperation {
   bool read_on_pool(RecordFetch::DiskRead read) {
     const IoPool::Lane lane = read.partition->read_lane();
     // The task may outlive this request, so it uses `this` only on the loop, after locking `weak`.
-    auto task = [this, weak = weak_from_this(), &broker = broker_, &loop = loop(), read = std::move(read),
+    auto task = [this, weak = weak_from_this(), &deps = deps_, &loop = loop(), read = std::move(read),
                  meter = exchange_.meter()] {
       if (weak.expired()) return;
       const MeteredWork work(meter);
       const storage::PartitionLog& log = *read.partition->log();
       const auto slice = std::make_shared<Result<LogSlice>>(read_slice(log, read.options, ReadMode::may_wait));
-      if (!*slice) broker.log_failed(log, slice->error());
+      if (!*slice) deps.failures.report(log, slice->error());
       loop.post_bound(BoundFunction::weak(weak, [this, slice] {
         if (!exchange_.pending()) return;  // the request has ended during the read
         request_.fetch.finish_read(std::move(*slice));
@@ -141,7 +141,7 @@ class DelayedShareRequest final : public DelayedOperation {
         check();
       }));
     };
-    is_reading_disk_ = broker_.io_pool().post(lane, std::move(task));
+    is_reading_disk_ = deps_.env.io_pool.post(lane, std::move(task));
     return is_reading_disk_;
   }
 
@@ -154,14 +154,14 @@ class DelayedShareRequest final : public DelayedOperation {
     ByteCount bytes{record_bytes.value + kShareResponseBytes + partitions * kSharePartitionResponseBytes};
     // Records that just fit the quota would otherwise be throttled at every attempt.
     if (request_.quota_bytes) bytes = std::max(record_bytes, std::min(bytes, *request_.quota_bytes));
-    const DurationMs pause = broker_.security().quotas().charge_fetch(exchange_, bytes);
+    const DurationMs pause = deps_.quotas.charge_fetch(exchange_, bytes);
     request_.is_throttled = pause.value > 0;
     exchange_.throttle(pause);
   }
 
   bool on_deadline() override {
     is_overdue_ = true;
-    if (request_.session) broker_.share_partitions().metrics().expired_fetches.add(0);
+    if (request_.session) manager_.metrics().expired_fetches.add(0);
     return false;
   }
 
@@ -169,17 +169,17 @@ class DelayedShareRequest final : public DelayedOperation {
     const MeteredWork work(exchange_.meter());
     request_.fetch.unwatch();
     if (request_.session && request_.epoch == kFinalShareEpoch) {
-      broker_.share_partitions().sessions().close(request_.session);
+      manager_.sessions().close(request_.session);
     }
     if (completion == Completion::disconnected) return exchange_.close("disconnected");
     if (unconfirmed_.load() != 0) return exchange_.close("the broker is shutting down");
     if (request_.error == ErrorCode::NONE) charge_quota({});
     count_in_metrics();
-    respond_(broker_, exchange_, request_);
+    respond_(exchange_, request_);
   }
 
   void count_in_metrics() {
-    Metrics& metrics = broker_.share_partitions().metrics();
+    Metrics& metrics = manager_.metrics();
     TopicTally fetched, failed_fetches, acknowledged, failed_acknowledgements;
     for (const FetchTarget& target : request_.fetch.targets()) {
       if (!target.is_rotated) continue;
@@ -200,10 +200,11 @@ class DelayedShareRequest final : public DelayedOperation {
     failed_acknowledgements.report_to(metrics.failed_acknowledgements);
   }
 
-  Broker& broker_;
+  Manager& manager_;
+  const Dependencies& deps_;
   Exchange exchange_;
   ShareRequest request_;
-  const RespondToShareRequest respond_;
+  const ShareResponder respond_;
   // The acknowledgements that the share coordinator has yet to store. Their statuses may be read once it is 0.
   std::atomic<std::size_t> unconfirmed_ = 0;
   bool is_overdue_;
@@ -215,8 +216,8 @@ class DelayedShareRequest final : public DelayedOperation {
 
 }  // namespace
 
-void run_share_request(Broker& broker, Exchange exchange, ShareRequest request, RespondToShareRequest respond) {
-  make_shared_reused<DelayedShareRequest>(broker, std::move(exchange), std::move(request), respond)->run();
+void run_share_request(Manager& manager, Exchange exchange, ShareRequest request, ShareResponder respond) {
+  make_shared_reused<DelayedShareRequest>(manager, std::move(exchange), std::move(request), std::move(respond))->run();
 }
 
 }  // namespace cordwood::broker::share_fetch

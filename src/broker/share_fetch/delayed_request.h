@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -18,6 +19,8 @@
 #include "broker/share_fetch/session.h"
 
 namespace cordwood::broker::share_fetch {
+
+class Manager;
 
 struct ShareRequest {
   // If set, the response holds nothing else. A request without a session has one, and reports it after `max_wait`.
@@ -35,9 +38,13 @@ struct ShareRequest {
 };
 
 // Encodes and sends the response. It may move from its arguments, to do that on another thread.
-using RespondToShareRequest = void (*)(Broker&, Exchange&, ShareRequest&);
+using ShareResponder = std::function<void(Exchange&, ShareRequest&)>;
 
 // The decoded request, which the acknowledgements point into, need not outlive the call.
+void run_share_request(Manager& manager, Exchange exchange, ShareRequest request, ShareResponder respond);
+
+// For released programs (compat/).
+using RespondToShareRequest = void (*)(Broker&, Exchange&, ShareRequest&);
 void run_share_request(Broker& broker, Exchange exchange, ShareRequest request, RespondToShareRequest respond);
 
 }  // namespace cordwood::broker::share_fetch

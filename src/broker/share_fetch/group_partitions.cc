@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/log.h"
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/replication/partition.h"
 
 namespace cordwood::broker::share_fetch {
@@ -56,13 +56,12 @@ std::shared_ptr<OpenPartition> GroupPartitions::find_or_open(const std::shared_p
     if (const auto at = partitions_.find(key); at != partitions_.end()) return at->second;
     if (!opening_.insert(key).second) return nullptr;
   }
-  const auto image = environment_.broker.image();
+  const auto image = env_.image();
   auto open = std::make_shared<OpenPartition>();
   open->partition = partition;
-  open->state = environment_.factory.open(group_id_, partition,
-                                          [&counter = environment_.metrics.lock_timeouts](std::int64_t records) {
-                                            counter.add(0, static_cast<std::uint64_t>(records));
-                                          });
+  open->state = factory_.open(group_id_, partition, [&counter = metrics_.lock_timeouts](std::int64_t records) {
+    counter.add(0, static_cast<std::uint64_t>(records));
+  });
   bool is_added = false;
   {
     MutexLock lock(mu_);
@@ -71,7 +70,7 @@ std::shared_ptr<OpenPartition> GroupPartitions::find_or_open(const std::shared_p
   }
   if (!is_added) open->state->fence();
   // An image that arrived meanwhile did not find the share partition in the table.
-  if (environment_.broker.image() != image) load_settings();
+  if (env_.image() != image) load_settings();
   check_load(open);
   return open;
 }
@@ -84,7 +83,7 @@ void GroupPartitions::check_load(const std::shared_ptr<OpenPartition>& open) {
     const SharePartition::Phase phase = loaded->state->phase();
     if (phase == SharePartition::Phase::fenced) drop(loaded);
     if (phase == SharePartition::Phase::active && !loaded->is_load_checked.exchange(true)) {
-      warn_if_past_log_end(environment_.broker.logger(), *loaded);
+      warn_if_past_log_end(env_.logger, *loaded);
     }
   };
   open->state->add_waiter(BoundFunction::weak(weak_from_this(), check));
@@ -103,11 +102,11 @@ std::vector<std::shared_ptr<OpenPartition>> GroupPartitions::all() const {
 void GroupPartitions::load_settings() {
   std::shared_ptr<const metadata::Image> image;
   do {
-    image = environment_.broker.image();
-    const SharePartition::Settings settings = environment_.factory.settings(*image, group_id_);
+    image = env_.image();
+    const SharePartition::Settings settings = factory_.settings(*image, group_id_);
     record_lock_duration_ms_.store(settings.limits.record_lock_duration_ms.value);
     for (const auto& open : all()) open->state->set_settings(settings);
-  } while (environment_.broker.image() != image);
+  } while (env_.image() != image);
 }
 
 void GroupPartitions::drop_outdated() {

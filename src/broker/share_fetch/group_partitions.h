@@ -19,6 +19,10 @@
 #include "broker/share_fetch/partition_key.h"
 #include "protocol/error_code.h"
 
+namespace cordwood::broker {
+struct ServiceEnvironment;
+}
+
 namespace cordwood::broker::share_fetch {
 
 // A share partition together with the log that it reads.
@@ -35,14 +39,16 @@ struct OpenPartition {
 class GroupPartitions : public std::enable_shared_from_this<GroupPartitions> {
  public:
   // The references must stay valid until close().
+  GroupPartitions(const ServiceEnvironment& env, SharePartitionFactory& factory, Metrics& metrics, std::string group_id)
+      : env_(env), factory_(factory), metrics_(metrics), group_id_(std::move(group_id)) {}
+
+  // For released programs (compat/).
   struct Environment {
     Broker& broker;
     SharePartitionFactory& factory;
     Metrics& metrics;
   };
-
-  GroupPartitions(const Environment& environment, std::string group_id)
-      : environment_(environment), group_id_(std::move(group_id)) {}
+  GroupPartitions(const Environment& environment, std::string group_id);
 
   const std::string& group_id() const { return group_id_; }
   // As of the last load_settings().
@@ -66,7 +72,9 @@ class GroupPartitions : public std::enable_shared_from_this<GroupPartitions> {
   void drop(const std::shared_ptr<OpenPartition>& open);
   void check_load(const std::shared_ptr<OpenPartition>& open);
 
-  const Environment environment_;
+  const ServiceEnvironment& env_;
+  SharePartitionFactory& factory_;
+  Metrics& metrics_;
   const std::string group_id_;
   std::atomic<std::int64_t> record_lock_duration_ms_ = 0;
 

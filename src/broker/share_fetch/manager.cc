@@ -4,17 +4,17 @@
 #include <optional>
 #include <utility>
 
-#include "broker/broker.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/groups/feature_activation.h"
+#include "broker/share_fetch/dependencies.h"
 #include "broker/share_fetch/session_cache.h"
 
 namespace cordwood::broker::share_fetch {
 namespace {
 
-std::size_t max_share_sessions(const Broker& broker) {
+std::size_t max_share_sessions(const Dependencies& deps) {
   const auto value =
-      configs::effective_broker_value(broker.config(), *broker.image(), "group.share.max.share.sessions");
+      configs::effective_broker_value(deps.env.config, *deps.env.image(), "group.share.max.share.sessions");
   CHECK(value.has_value(), "group.share.max.share.sessions has no default");
   return static_cast<std::size_t>(value->integer);
 }
@@ -29,11 +29,10 @@ void add_window_view(const SharePartition& state, std::vector<WindowView>& into)
 }  // namespace
 
 struct Manager::Parts {
-  explicit Parts(Broker& broker)
-      : metrics(broker.metrics_registry()),
-        factory(broker),
-        sessions(std::make_shared<SessionCache>(GroupPartitions::Environment{broker, factory, metrics},
-                                                max_share_sessions(broker))) {}
+  explicit Parts(const Dependencies& deps)
+      : metrics(deps.env.metrics),
+        factory(deps),
+        sessions(std::make_shared<SessionCache>(deps.env, factory, metrics, max_share_sessions(deps))) {}
 
   void stop() {
     sessions->stop();
@@ -45,7 +44,7 @@ struct Manager::Parts {
   std::shared_ptr<SessionCache> sessions;
 };
 
-Manager::Manager(Broker& broker) : broker_(broker) {}
+Manager::Manager(const Dependencies& deps) : deps_(std::make_unique<const Dependencies>(deps)) {}
 Manager::~Manager() = default;
 
 Manager::Parts& Manager::parts() {
@@ -54,7 +53,7 @@ Manager::Parts& Manager::parts() {
   }
   MutexLock lock(mu_);
   if (!owned_parts_) {
-    owned_parts_ = std::make_unique<Parts>(broker_);
+    owned_parts_ = std::make_unique<Parts>(*deps_);
     if (is_stopped_) owned_parts_->stop();
     parts_.store(owned_parts_.get());
   }
@@ -77,7 +76,7 @@ bool Manager::has_more_partitions(std::string_view group_id, std::string_view me
 void Manager::on_image(const metadata::Image& before, const metadata::Image& after) {
   Parts* const parts = parts_.load();
   if (parts == nullptr) return;
-  if (!groups::is_enabled(broker_, groups::GroupFeature::share)) return parts->sessions->clear();
+  if (!groups::is_enabled(deps_->env.config, after, groups::GroupFeature::share)) return parts->sessions->clear();
   parts->sessions->on_image(before, after);
   const std::vector<std::shared_ptr<GroupPartitions>> groups = parts->sessions->groups();
   const bool has_new_settings =

@@ -23,6 +23,7 @@ class Broker;
 
 namespace cordwood::broker::share_fetch {
 
+struct Dependencies;
 class SessionCache;
 struct Metrics;
 
@@ -36,6 +37,8 @@ struct WindowView {
 
 class Manager {
  public:
+  explicit Manager(const Dependencies& deps);
+  // For released programs (compat/).
   explicit Manager(Broker& broker);
   ~Manager();
 
@@ -45,6 +48,8 @@ class Manager {
   void disconnected(std::uint64_t connection_id);
   // Disables the timers. Idempotent.
   void stop();
+
+  const Dependencies& dependencies() const { return *deps_; }
 
   // For the handlers.
   SessionCache& sessions();
@@ -61,7 +66,7 @@ class Manager {
 
   Parts& parts();
 
-  Broker& broker_;
+  const std::unique_ptr<const Dependencies> deps_;
   Mutex mu_;
   std::unique_ptr<Parts> owned_parts_ GUARDED_BY(mu_);
   bool is_stopped_ GUARDED_BY(mu_) = false;

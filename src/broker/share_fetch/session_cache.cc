@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/resources/memory_budget.h"
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/metadata/image.h"
 
 namespace cordwood::broker::share_fetch {
@@ -16,20 +16,22 @@ using protocol::ErrorCode;
 namespace {
 
 // Existing and unknown partitions each get a sixteenth of the memory for sessions.
-std::size_t max_session_partitions(const Broker& broker) {
+std::size_t max_session_partitions(const ServiceEnvironment& env) {
   constexpr std::int64_t kEntryBytes = 40;
-  return std::min(kMaxShareSessionPartitions,
-                  static_cast<std::size_t>(broker.memory().sessions().value / 16 / kEntryBytes));
+  return std::min(kMaxShareSessionPartitions, static_cast<std::size_t>(env.memory.sessions().value / 16 / kEntryBytes));
 }
 
 }  // namespace
 
-SessionCache::SessionCache(const GroupPartitions::Environment& environment, std::size_t max_sessions)
-    : environment_(environment),
+SessionCache::SessionCache(const ServiceEnvironment& env, SharePartitionFactory& factory, Metrics& metrics,
+                           std::size_t max_sessions)
+    : env_(env),
+      factory_(factory),
+      metrics_(metrics),
       max_sessions_(max_sessions),
-      budget_(max_session_partitions(environment.broker)),
-      unknown_{.current_image = [&broker = environment.broker] { return broker.image(); },
-               .beyond_allowance = SessionPartitionBudget(max_session_partitions(environment.broker))} {}
+      budget_(max_session_partitions(env)),
+      unknown_{.current_image = [&env] { return env.image(); },
+               .beyond_allowance = SessionPartitionBudget(max_session_partitions(env))} {}
 
 SessionCache::Admission SessionCache::admit(const Request& request, std::vector<SessionPartition>* partitions) {
   if (request.epoch == kInitialShareEpoch) return open(request, partitions);
@@ -64,7 +66,7 @@ SessionCache::Admission SessionCache::open(const Request& request, std::vector<S
     }
     auto group = groups_.find(request.group_id);
     if (group == groups_.end()) {
-      const auto created = std::make_shared<GroupPartitions>(environment_, std::string(request.group_id));
+      const auto created = std::make_shared<GroupPartitions>(env_, factory_, metrics_, std::string(request.group_id));
       group = groups_.emplace(created->group_id(), Group{created, {}}).first;
     }
     Connection& connection = connections_[request.connection_id];
@@ -111,7 +113,7 @@ void SessionCache::disconnected(std::uint64_t connection_id) {
     connection = std::move(node.mapped());
     for (const auto& session : connection.sessions) remove_for_release(session);
   }
-  environment_.metrics.session_evictions.add(0, connection.sessions.size());
+  metrics_.session_evictions.add(0, connection.sessions.size());
   for (const auto& session : connection.sessions) {
     if (session->group() == connection.last_group) connection.last_group = nullptr;
     release_records(*session, AfterRelease::drop_unused_group);
@@ -258,8 +260,8 @@ bool SessionCache::remove_for_release(const std::shared_ptr<Session>& session) {
 
 void SessionCache::update_gauges() {
   MutexLock lock(mu_);
-  environment_.metrics.sessions.set(0, static_cast<std::int64_t>(session_count_));
-  environment_.metrics.session_partitions.set(0, static_cast<std::int64_t>(total_partition_count()));
+  metrics_.sessions.set(0, static_cast<std::int64_t>(session_count_));
+  metrics_.session_partitions.set(0, static_cast<std::int64_t>(total_partition_count()));
 }
 
 }  // namespace cordwood::broker::share_fetch

@@ -43,6 +43,9 @@ class SessionCache : public std::enable_shared_from_this<SessionCache> {
     std::shared_ptr<Session> session;  // null if there is an error
   };
 
+  SessionCache(const ServiceEnvironment& env, SharePartitionFactory& factory, Metrics& metrics,
+               std::size_t max_sessions);
+  // For released programs (compat/).
   SessionCache(const GroupPartitions::Environment& environment, std::size_t max_sessions);
 
   // Opens or continues a session; see Session::advance(). The initial epoch replaces the member's session and keeps
@@ -96,7 +99,9 @@ class SessionCache : public std::enable_shared_from_this<SessionCache> {
   void update_gauges() EXCLUDES(mu_);
   std::size_t total_partition_count() const { return budget_.used() + unknown_.count.load(); }
 
-  const GroupPartitions::Environment environment_;
+  const ServiceEnvironment& env_;
+  SharePartitionFactory& factory_;
+  Metrics& metrics_;
   const std::size_t max_sessions_;
   SessionPartitionBudget budget_;
   UnknownPartitions unknown_;

@@ -5,16 +5,16 @@
 #include <utility>
 
 #include "base/check.h"
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/coordinator/remote/broker_channel.h"
 #include "broker/coordinator/runtime.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/role/topic_creator.h"
 #include "broker/share_state/remote_coordinators.h"
 #include "broker/share_state/retrying_persister.h"
 #include "broker/share_state/rules.h"
 #include "broker/share_state/state_shard.h"
-#include "broker/topic_creation.h"
 
 namespace cordwood::broker::share_state {
 namespace {
@@ -31,8 +31,9 @@ std::int32_t share_coordinator_setting(const Config& config, const std::string& 
   return static_cast<std::int32_t>(value->integer);
 }
 
-std::unique_ptr<StateRuntime> make_state_runtime(Broker& broker) {
-  const auto setting = [&broker](const char* name) { return share_coordinator_setting(broker.config(), name); };
+std::unique_ptr<StateRuntime> make_state_runtime(const ServiceEnvironment& env, const PartitionTable& partitions,
+                                                 PartitionFlusher& flusher, LogFailures& failures) {
+  const auto setting = [&env](const char* name) { return share_coordinator_setting(env.config, name); };
   coordinator::RuntimeOptions options;
   options.topic = metadata::kShareGroupState;
   options.contents = "share partitions";
@@ -42,15 +43,19 @@ std::unique_ptr<StateRuntime> make_state_runtime(Broker& broker) {
   if (codec >= 0 && codec <= static_cast<std::int32_t>(record::Codec::zstd)) {
     options.shard.compression.codec = static_cast<record::Codec>(codec);
   }
-  const ShardContext context{.broker = broker,
-                             .writes = broker.metrics_registry().add_counter(
-                                 {"kafka_server_share_coordinator_metrics_write_total",
-                                  "Writes of share partition state that this coordinator received.",
-                                  {}}),
-                             .updates_per_snapshot = setting("snapshot.update.records.per.snapshot"),
-                             .prune_interval = DurationMs{setting("state.topic.prune.interval.ms")},
-                             .cold_snapshot_interval = DurationMs{setting("cold.partition.snapshot.interval.ms")}};
-  return std::make_unique<StateRuntime>(broker, std::move(options),
+  const auto prune = [&env, &partitions, &failures](PartitionId partition, LeaderEpoch epoch, Offset offset) {
+    prune_log(env, partitions, failures, partition, epoch, offset);
+  };
+  const StateShard::Dependencies context{
+      .env = env,
+      .writes = env.metrics.add_counter({"kafka_server_share_coordinator_metrics_write_total",
+                                         "Writes of share partition state that this coordinator received.",
+                                         {}}),
+      .prune = prune,
+      .updates_per_snapshot = setting("snapshot.update.records.per.snapshot"),
+      .prune_interval = DurationMs{setting("state.topic.prune.interval.ms")},
+      .cold_snapshot_interval = DurationMs{setting("cold.partition.snapshot.interval.ms")}};
+  return std::make_unique<StateRuntime>(env, partitions, flusher, std::move(options),
                                         [context](PartitionId partition, LeaderEpoch epoch) {
                                           return std::make_unique<StateShard>(context, partition, epoch);
                                         });
@@ -58,25 +63,31 @@ std::unique_ptr<StateRuntime> make_state_runtime(Broker& broker) {
 
 }  // namespace
 
-Coordinator::Coordinator(Broker& broker) : broker_(broker), runtime_(make_state_runtime(broker)) {
-  if (broker.is_cluster_member()) {
-    other_brokers_ = std::make_unique<coordinator::BrokerChannel>(broker, "share-groups", "Requests of share groups");
-    remote_ = std::make_unique<RemoteCoordinators>(broker, other_brokers_->client());
+Coordinator::Coordinator(const ServiceEnvironment& env, const ClusterRole& role, const PartitionTable& partitions,
+                         PartitionFlusher& flusher, LogFailures& failures, TopicCreator& topic_creator)
+    : env_(env),
+      role_(role),
+      topic_creator_(topic_creator),
+      runtime_(make_state_runtime(env, partitions, flusher, failures)) {
+  if (protocol::ClientLoop* const loop = role.control_loop()) {
+    other_brokers_ =
+        std::make_unique<coordinator::BrokerChannel>(env, *loop, "share-groups", "Requests of share groups");
+    remote_ = std::make_unique<RemoteCoordinators>(*loop, env.clock, other_brokers_->client());
   }
-  const auto partition_exists = [&broker](const Key& key) {
-    const auto topic = broker.image()->topic(key.topic_id);
+  const auto partition_exists = [&env](const Key& key) {
+    const auto topic = env.image()->topic(key.topic_id);
     return topic && topic->partitions.contains(key.partition);
   };
   persister_ = std::make_shared<RetryingPersister>(RetryingPersister::Environment{
-      broker.clock(), broker.timers(), broker.logger(),
+      env.clock, env.timers, env.logger,
       [this](const Command& command, ReplyCallback done) { route(command, std::move(done)); }, partition_exists});
 }
 
 Coordinator::~Coordinator() = default;
 
 void Coordinator::start() {
-  const std::shared_ptr<const metadata::Image> image = broker_.image();
-  if (remote_) return follow(*image);
+  const std::shared_ptr<const metadata::Image> image = env_.image();
+  if (role_.has_followers()) return follow(*image);
   runtime_->start(*image);
 }
 
@@ -121,9 +132,9 @@ void Coordinator::submit(const Command& command, ReplyCallback done) {
 void Coordinator::route(const Command& command, ReplyCallback done) {
   // A single node leads every partition, so its usual path needs no lookup.
   if (!remote_ && runtime_->partition_count() > 0) return submit(command, std::move(done));
-  const std::shared_ptr<const metadata::Image> image = broker_.image();
+  const std::shared_ptr<const metadata::Image> image = env_.image();
   const std::optional<NodeId> leader = runtime_->leader_of(command.key.to_string(), *image);
-  if (leader == broker_.config().node_id) return submit(command, std::move(done));
+  if (leader == env_.config.node_id) return submit(command, std::move(done));
   if (leader && remote_) return remote_->submit(*leader, command, std::move(done));
   if (!image->topic(std::string(metadata::kShareGroupState))) create_state_topic();
   done({.status = runtime_failure(command.action, ErrorCode::COORDINATOR_NOT_AVAILABLE)});
@@ -132,14 +143,13 @@ void Coordinator::route(const Command& command, ReplyCallback done) {
 // All waiting commands come here with each retry, so the attempts are spaced out. A failed one has been logged.
 void Coordinator::create_state_topic() {
   if (runtime_->is_stopped()) return;
-  const MonotonicNs now = broker_.clock().monotonic();
+  const MonotonicNs now = env_.clock.monotonic();
   MonotonicNs due = next_topic_creation_.load();
   if (now < due || !next_topic_creation_.compare_exchange_strong(due, now + to_ns(kStateTopicCreationInterval))) return;
-  create_internal_topic(broker_, std::string(metadata::kShareGroupState),
-                        [weak = std::weak_ptr(persister_)](ErrorCode error) {
-                          const std::shared_ptr<RetryingPersister> persister = weak.lock();
-                          if (persister && error == ErrorCode::NONE) persister->retry_now();
-                        });
+  topic_creator_.create(std::string(metadata::kShareGroupState), [weak = std::weak_ptr(persister_)](ErrorCode error) {
+    const std::shared_ptr<RetryingPersister> persister = weak.lock();
+    if (persister && error == ErrorCode::NONE) persister->retry_now();
+  });
 }
 
 Persister& Coordinator::persister() {

@@ -14,7 +14,13 @@
 
 namespace cordwood::broker {
 class Broker;
-}
+class ClusterRole;
+class LogFailures;
+class PartitionFlusher;
+class PartitionTable;
+class TopicCreator;
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::coordinator {
 class BrokerChannel;
@@ -31,6 +37,9 @@ class StateShard;
 
 class Coordinator {
  public:
+  Coordinator(const ServiceEnvironment& env, const ClusterRole& role, const PartitionTable& partitions,
+              PartitionFlusher& flusher, LogFailures& failures, TopicCreator& topic_creator);
+  // For released programs (compat/).
   explicit Coordinator(Broker& broker);
   ~Coordinator();
 
@@ -58,8 +67,10 @@ class Coordinator {
   void route(const Command& command, ReplyCallback done);
   void create_state_topic();
 
-  Broker& broker_;
-  std::unique_ptr<coordinator::BrokerChannel> other_brokers_;  // these two are null for a single node
+  const ServiceEnvironment& env_;
+  const ClusterRole& role_;
+  TopicCreator& topic_creator_;
+  std::unique_ptr<coordinator::BrokerChannel> other_brokers_;  // these two are null without other brokers
   std::unique_ptr<RemoteCoordinators> remote_;
   std::shared_ptr<RetryingPersister> persister_;
   std::unique_ptr<coordinator::CoordinatorRuntime<StateShard>> runtime_;

@@ -4,9 +4,11 @@
 #include <memory>
 
 #include "base/io_pool.h"
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/replication/log_failures.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/partition_table.h"
 
 namespace cordwood::broker::share_state {
 namespace {
@@ -36,15 +38,16 @@ Offset ReplayStart::offset() const {
   return std::ranges::min_element(first_needed_, {}, [](const auto& entry) { return entry.second; })->second;
 }
 
-void prune_log(Broker& broker, PartitionId partition, LeaderEpoch epoch, Offset offset) {
-  const std::shared_ptr<Partition> local = broker.partitions().find(std::string(metadata::kShareGroupState), partition);
+void prune_log(const ServiceEnvironment& env, const PartitionTable& partitions, LogFailures& failures,
+               PartitionId partition, LeaderEpoch epoch, Offset offset) {
+  const std::shared_ptr<Partition> local = partitions.find(std::string(metadata::kShareGroupState), partition);
   if (!local || local->log()->log_start_offset() >= offset) return;
-  broker.io_pool().post(&kPruningLane, [&broker, local, epoch, offset] {
+  env.io_pool.post(&kPruningLane, [&env, &failures, local, epoch, offset] {
     const Result<void> pruned = flush_and_prune(*local, epoch, offset);
     if (pruned) return;
-    broker.logger().warn("Cannot delete the records of {} below offset {}: {}", local->name().to_string(), offset,
-                         pruned.error().message());
-    broker.log_failed(*local->log(), pruned.error());
+    env.logger.warn("Cannot delete the records of {} below offset {}: {}", local->name().to_string(), offset,
+                    pruned.error().message());
+    failures.report(*local->log(), pruned.error());
   });
 }
 

@@ -17,7 +17,10 @@
 
 namespace cordwood::broker {
 class Broker;
-}
+class LogFailures;
+class PartitionTable;
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::share_state {
 
@@ -42,6 +45,10 @@ class ReplayStart {
 // Moves the log start offset of `partition` to `offset` on the I/O pool, if this broker still leads it in `epoch`. The
 // log is flushed first, so that no power cut keeps the deletion and loses the records that replace the deleted ones.
 // Retention then deletes the segments below the log start offset.
+void prune_log(const ServiceEnvironment& env, const PartitionTable& partitions, LogFailures& failures,
+               PartitionId partition, LeaderEpoch epoch, Offset offset);
+
+// For released programs (compat/).
 void prune_log(Broker& broker, PartitionId partition, LeaderEpoch epoch, Offset offset);
 
 }  // namespace cordwood::broker::share_state

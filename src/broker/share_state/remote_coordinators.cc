@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/broker.h"
 #include "broker/coordinator/remote/request_batcher.h"
 #include "broker/share_state/messages.h"
 #include "protocol/messages/delete_share_group_state.h"
@@ -68,20 +67,17 @@ struct Item {
 };
 
 template <class Request, class Response>
-struct Batcher : coordinator::RequestBatcher<Item<Request, Response>> {
-  Batcher(Broker& broker, coordinator::BrokerClient& client)
-      : coordinator::RequestBatcher<Item<Request, Response>>(broker.control_loop(), broker.clock(), client) {}
-};
+using Batcher = coordinator::RequestBatcher<Item<Request, Response>>;
 
 }  // namespace remote_parts
 
 struct RemoteCoordinators::Batchers {
-  Batchers(Broker& broker, coordinator::BrokerClient& client)
-      : initialize(broker, client),
-        read(broker, client),
-        write(broker, client),
-        read_summary(broker, client),
-        remove(broker, client) {}
+  Batchers(protocol::ClientLoop& loop, const Clock& clock, coordinator::BrokerClient& client)
+      : initialize(loop, clock, client),
+        read(loop, clock, client),
+        write(loop, clock, client),
+        read_summary(loop, clock, client),
+        remove(loop, clock, client) {}
 
   remote_parts::Batcher<protocol::InitializeShareGroupStateRequest, protocol::InitializeShareGroupStateResponse>
       initialize;
@@ -92,8 +88,9 @@ struct RemoteCoordinators::Batchers {
   remote_parts::Batcher<protocol::DeleteShareGroupStateRequest, protocol::DeleteShareGroupStateResponse> remove;
 };
 
-RemoteCoordinators::RemoteCoordinators(Broker& broker, coordinator::BrokerClient& client)
-    : batchers_(std::make_unique<Batchers>(broker, client)) {}
+RemoteCoordinators::RemoteCoordinators(protocol::ClientLoop& loop, const Clock& clock,
+                                       coordinator::BrokerClient& client)
+    : batchers_(std::make_unique<Batchers>(loop, clock, client)) {}
 
 RemoteCoordinators::~RemoteCoordinators() = default;
 

@@ -6,7 +6,12 @@
 
 #include <memory>
 
+#include "base/clock.h"
 #include "broker/share_state/command.h"
+
+namespace cordwood::protocol {
+class ClientLoop;
+}
 
 namespace cordwood::broker {
 class Broker;
@@ -20,6 +25,9 @@ namespace cordwood::broker::share_state {
 
 class RemoteCoordinators {
  public:
+  // `client` runs on `loop`.
+  RemoteCoordinators(protocol::ClientLoop& loop, const Clock& clock, coordinator::BrokerClient& client);
+  // For released programs (compat/).
   RemoteCoordinators(Broker& broker, coordinator::BrokerClient& client);
   ~RemoteCoordinators();
 

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/share_state/rules.h"
 
 namespace cordwood::broker::share_state {
@@ -17,8 +17,8 @@ constexpr coordinator::TimerName kColdSnapshotTimer{"", 1};
 }  // namespace
 
 Reply StateShard::execute(const std::string& name, const Command& command, coordinator::Operation& operation) {
-  const auto topic = context_.broker.image()->topic(command.key.topic_id);
-  const Circumstances circumstances{.now = context_.broker.clock().now(),
+  const auto topic = context_.env.image()->topic(command.key.topic_id);
+  const Circumstances circumstances{.now = context_.env.clock.now(),
                                     .partition_exists = topic && topic->partitions.contains(command.key.partition),
                                     .updates_per_snapshot = context_.updates_per_snapshot};
   const StoredPartition* const before = store_.find(name);
@@ -77,19 +77,19 @@ void StateShard::start_upkeep(coordinator::Operation& operation) {
 }
 
 void StateShard::schedule_pruning(coordinator::Operation& operation) {
-  const MonotonicNs due = context_.broker.clock().monotonic() + to_ns(context_.prune_interval);
+  const MonotonicNs due = context_.env.clock.monotonic() + to_ns(context_.prune_interval);
   operation.set_timer(kPruningTimer, due, [this](coordinator::Operation& later) {
-    later.after_unlock([&broker = context_.broker, partition = partition_, epoch = epoch_,
-                        offset = replay_start_.offset()] { prune_log(broker, partition, epoch, offset); });
+    later.after_unlock([prune = context_.prune, partition = partition_, epoch = epoch_,
+                        offset = replay_start_.offset()] { prune(partition, epoch, offset); });
     schedule_pruning(later);
   });
 }
 
 void StateShard::schedule_cold_snapshots(coordinator::Operation& operation) {
-  const MonotonicNs due = context_.broker.clock().monotonic() + to_ns(context_.cold_snapshot_interval);
+  const MonotonicNs due = context_.env.clock.monotonic() + to_ns(context_.cold_snapshot_interval);
   operation.set_timer(kColdSnapshotTimer, due, [this](coordinator::Operation& later) {
     // This finds the topics that were deleted while the partition had no leader, or just before a crash.
-    remove_topics([image = context_.broker.image()](Uuid id) { return image->topic(id) == nullptr; }, later);
+    remove_topics([image = context_.env.image()](Uuid id) { return image->topic(id) == nullptr; }, later);
     write_cold_snapshots(later);
     schedule_cold_snapshots(later);
   });
@@ -99,7 +99,7 @@ void StateShard::schedule_cold_snapshots(coordinator::Operation& operation) {
 void StateShard::write_cold_snapshots(coordinator::Operation& operation) {
   // Then every snapshot has been copied once, and further copies would free next to nothing.
   if (std::ranges::all_of(store_.all(), [](const auto& entry) { return is_cold_snapshot(entry.second); })) return;
-  const TimestampMs now = context_.broker.clock().now();
+  const TimestampMs now = context_.env.clock.now();
   std::vector<Record> copies;
   for (const auto& [name, stored] : store_.all()) {
     std::optional<Snapshot> copy = cold_snapshot(stored, now, context_.cold_snapshot_interval);

@@ -18,6 +18,7 @@
 
 namespace cordwood::broker::share_state {
 
+// For released programs (compat/). It stands in for StateShard::Dependencies.
 struct ShardContext {
   Broker& broker;
   metrics::Counter& writes;
@@ -28,8 +29,19 @@ struct ShardContext {
 
 class StateShard final : public coordinator::StateMachine {
  public:
-  StateShard(const ShardContext& context, PartitionId partition, LeaderEpoch epoch)
+  struct Dependencies {
+    const ServiceEnvironment& env;
+    metrics::Counter& writes;
+    std::function<void(PartitionId, LeaderEpoch, Offset)> prune;  // see prune_log()
+    std::int32_t updates_per_snapshot = 0;
+    DurationMs prune_interval;
+    DurationMs cold_snapshot_interval;
+  };
+
+  StateShard(const Dependencies& context, PartitionId partition, LeaderEpoch epoch)
       : context_(context), partition_(partition), epoch_(epoch), store_(context.updates_per_snapshot) {}
+  // For released programs (compat/).
+  StateShard(const ShardContext& context, PartitionId partition, LeaderEpoch epoch);
 
   // `name` is `command.key.to_string()`.
   Reply execute(const std::string& name, const Command& command, coordinator::Operation& operation);
@@ -48,7 +60,7 @@ class StateShard final : public coordinator::StateMachine {
   void schedule_cold_snapshots(coordinator::Operation& operation);
   void write_cold_snapshots(coordinator::Operation& operation);
 
-  const ShardContext context_;
+  const Dependencies context_;
   const PartitionId partition_;
   const LeaderEpoch epoch_;
   StateStore store_;

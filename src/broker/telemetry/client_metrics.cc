@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/text/base64.h"
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/telemetry/subscriptions.h"
 #include "record/compression.h"
@@ -17,23 +17,21 @@ using record::Codec;
 // A longer name or version is cut, which bounds the memory of a connection.
 constexpr std::size_t kMaxSoftwareTextSize = 256;
 
-std::int64_t telemetry_setting(const Broker& broker, std::string_view name) {
-  return configs::effective_broker_value(broker.config(), metadata::Image(), name)
-      .value_or(configs::ConfigValue())
-      .integer;
+std::int64_t telemetry_setting(const ServiceEnvironment& env, std::string_view name) {
+  return configs::effective_broker_value(env.config, metadata::Image(), name).value_or(configs::ConfigValue()).integer;
 }
 
 }  // namespace
 
-ClientMetrics::ClientMetrics(Broker& broker)
-    : broker_(broker),
-      logs_payloads_(telemetry_setting(broker, "cordwood.client.metrics.log") != 0),
-      max_payload_bytes_(static_cast<std::int32_t>(telemetry_setting(broker, "telemetry.max.bytes"))) {}
+ClientMetrics::ClientMetrics(const ServiceEnvironment& env)
+    : env_(env),
+      logs_payloads_(telemetry_setting(env, "cordwood.client.metrics.log") != 0),
+      max_payload_bytes_(static_cast<std::int32_t>(telemetry_setting(env, "telemetry.max.bytes"))) {}
 
 ClientMetrics::~ClientMetrics() = default;
 
 void ClientMetrics::note_software(std::uint64_t connection_id, const std::string& name, const std::string& version) {
-  if (name.empty() || (!is_advertised() && !Subscriptions::exist_in(*broker_.image()))) return;
+  if (name.empty() || (!is_advertised() && !Subscriptions::exist_in(*env_.image()))) return;
   is_in_use_ = true;
   const MutexLock lock(mu_);
   software_.try_emplace(connection_id,
@@ -49,12 +47,12 @@ void ClientMetrics::disconnected(std::uint64_t connection_id) {
 
 std::shared_ptr<const Subscriptions> ClientMetrics::current_subscriptions() {
   is_in_use_ = true;
-  Subscriptions::Configs configs = Subscriptions::configs_in(*broker_.image());
+  Subscriptions::Configs configs = Subscriptions::configs_in(*env_.image());
   {
     const MutexLock lock(mu_);
     if (subscriptions_ && subscriptions_->configs() == configs) return subscriptions_;
   }
-  auto changed = std::make_shared<const Subscriptions>(std::move(configs), broker_.logger());
+  auto changed = std::make_shared<const Subscriptions>(std::move(configs), env_.logger);
   const MutexLock lock(mu_);
   instances_.clear();
   subscriptions_ = changed;
@@ -74,22 +72,22 @@ ClientSubscription ClientMetrics::match(const Subscriptions& subscriptions, cons
                                     {"client_software_version", software.version},
                                     {"client_source_address", sender.peer.remote_host},
                                     {"client_source_port", std::to_string(sender.peer.remote_port)}};
-  return subscriptions.match(instance_id, attributes, broker_.clock());
+  return subscriptions.match(instance_id, attributes, env_.clock);
 }
 
 ClientInstance& ClientMetrics::find_or_add(Uuid id, const ClientSubscription& subscription, const Sender& sender) {
-  const MonotonicNs now = broker_.clock().monotonic();
+  const MonotonicNs now = env_.clock.monotonic();
   if (ClientInstance* known = instances_.find(id, now)) return *known;
   return instances_.insert(id, {subscription.id, subscription.push_interval}, sender.peer.connection_id, now);
 }
 
 protocol::GetTelemetrySubscriptionsResponse ClientMetrics::subscribe(const Sender& sender, Uuid instance_id) {
-  if (instance_id.is_zero()) instance_id = Uuid::random(broker_.random());
+  if (instance_id.is_zero()) instance_id = Uuid::random(env_.random);
   ClientSubscription subscription = match(*current_subscriptions(), sender, instance_id);
   {
     const MutexLock lock(mu_);
     ClientInstance& instance = find_or_add(instance_id, subscription, sender);
-    const ErrorCode error = instance.admit_subscription_request(broker_.clock().monotonic());
+    const ErrorCode error = instance.admit_subscription_request(env_.clock.monotonic());
     if (error != ErrorCode::NONE) return {.error_code = error};
     instance.assign(subscription.id, subscription.push_interval);
   }
@@ -118,7 +116,7 @@ ErrorCode ClientMetrics::push(const Sender& sender, const protocol::PushTelemetr
 
 ErrorCode ClientMetrics::admit_push(const Sender& sender, Uuid instance_id, const Push& push) {
   const std::shared_ptr<const Subscriptions> subscriptions = current_subscriptions();
-  const MonotonicNs now = broker_.clock().monotonic();
+  const MonotonicNs now = env_.clock.monotonic();
   {
     const MutexLock lock(mu_);
     if (ClientInstance* known = instances_.find(instance_id, now)) return known->admit_push(push, now);
@@ -137,9 +135,9 @@ ErrorCode ClientMetrics::export_payload(const Sender& sender, const protocol::Pu
     payload = plain;
   }
   if (logs_payloads_) {
-    broker_.logger().info("Client metrics: instance={} client.id={:?} principal={:?} terminating={} otlp={}",
-                          request.client_instance_id.to_string(), sender.client_id, sender.peer.principal,
-                          request.terminating, to_base64(payload));
+    env_.logger.info("Client metrics: instance={} client.id={:?} principal={:?} terminating={} otlp={}",
+                     request.client_instance_id.to_string(), sender.client_id, sender.peer.principal,
+                     request.terminating, to_base64(payload));
   }
   return ErrorCode::NONE;
 }

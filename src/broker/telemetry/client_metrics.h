@@ -19,7 +19,8 @@
 
 namespace cordwood::broker {
 class Broker;
-}
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::telemetry {
 
@@ -33,6 +34,8 @@ struct Sender {
 
 class ClientMetrics {
  public:
+  explicit ClientMetrics(const ServiceEnvironment& env);
+  // For released programs (compat/).
   explicit ClientMetrics(Broker& broker);
   ~ClientMetrics();
 
@@ -60,7 +63,7 @@ class ClientMetrics {
   protocol::ErrorCode admit_push(const Sender& sender, Uuid instance_id, const Push& push) EXCLUDES(mu_);
   protocol::ErrorCode export_payload(const Sender& sender, const protocol::PushTelemetryRequest& request) const;
 
-  Broker& broker_;
+  const ServiceEnvironment& env_;
   const bool logs_payloads_;
   const std::int32_t max_payload_bytes_;
   std::atomic<bool> is_in_use_ = false;  // spares other brokers the lock at each disconnection

@@ -6,11 +6,11 @@
 #include <utility>
 #include <variant>
 
-#include "broker/broker.h"
 #include "broker/coordinator/runtime.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/transactions/remote/remote_channels.h"
+#include "broker/transactions/shard_dependencies.h"
 #include "broker/transactions/transaction_shard.h"
 
 namespace cordwood::broker::transactions {
@@ -39,27 +39,30 @@ Command command_for(VerificationRequest& request) {
 
 }  // namespace
 
-Coordinator::Coordinator(Broker& broker)
-    : context_(broker),
-      remote_(broker.is_cluster_member() ? std::make_unique<RemoteChannels>(broker) : nullptr),
-      runtime_(std::make_unique<coordinator::CoordinatorRuntime<TransactionShard>>(
-          broker, transaction_runtime_options(), [this](PartitionId /*partition*/, LeaderEpoch epoch) {
-            return std::make_unique<TransactionShard>(context_, epoch);
-          })) {
-  if (remote_) context_.cluster_markers = &remote_->markers();
+Coordinator::Coordinator(const ServiceEnvironment& env, ClusterRole& role, const PartitionTable& partitions,
+                         PartitionFlusher& flusher, MarkerChannel& local_markers, ProducerIdAllocator& producer_ids)
+    : env_(env), role_(role) {
+  if (role.has_other_brokers()) remote_ = std::make_unique<RemoteChannels>(env, *role.control_loop(), local_markers);
+  const auto shared = std::make_shared<const ShardDependencies>(ShardDependencies{
+      env, role, partitions, remote_ ? remote_->markers() : local_markers, producer_ids, feature_level_, loaded_epochs_,
+      committed_, aborted_, timed_out_, expired_ids_, marker_retries_});
+  runtime_ = std::make_unique<coordinator::CoordinatorRuntime<TransactionShard>>(
+      env, partitions, flusher, transaction_runtime_options(), [shared](PartitionId /*partition*/, LeaderEpoch epoch) {
+        return std::make_unique<TransactionShard>(shared, epoch);
+      });
 }
 
 Coordinator::~Coordinator() = default;
 
 void Coordinator::start() {
-  const std::shared_ptr<const metadata::Image> image = context_.broker.image();
-  if (remote_) return follow(*image);
-  context_.feature_level = feature_level_of(*image);
+  const std::shared_ptr<const metadata::Image> image = env_.image();
+  if (role_.has_followers()) return follow(*image);
+  feature_level_ = feature_level_of(*image);
   runtime_->start(*image);
 }
 
 void Coordinator::follow(const metadata::Image& image) {
-  context_.feature_level = feature_level_of(image);
+  feature_level_ = feature_level_of(image);
   runtime_->follow(image);
   if (remote_) remote_->on_image();
 }
@@ -74,7 +77,7 @@ void Coordinator::stop() {
 ErrorCode Coordinator::validate(std::string_view transactional_id, const Command& command) const {
   if (transactional_id.empty()) return ErrorCode::INVALID_REQUEST;
   const auto* init = std::get_if<InitProducer>(&command);
-  const DurationMs max_timeout = context_.broker.config().transaction_max_timeout_ms;
+  const DurationMs max_timeout = env_.config.transaction_max_timeout_ms;
   if (init != nullptr && (init->timeout <= DurationMs{0} || init->timeout > max_timeout)) {
     return ErrorCode::INVALID_TRANSACTION_TIMEOUT;
   }
@@ -97,9 +100,9 @@ void Coordinator::submit(std::string transactional_id, Command command, ReplyCal
 
 void Coordinator::verify(VerificationRequest request, Done done) {
   if (!remote_) return verify_here(std::move(request), std::move(done));
-  const std::optional<NodeId> leader = runtime_->leader_of(request.transactional_id, *context_.broker.image());
+  const std::optional<NodeId> leader = runtime_->leader_of(request.transactional_id, *env_.image());
   if (!leader) return done(std::vector(request.partitions.size(), ErrorCode::COORDINATOR_NOT_AVAILABLE));
-  if (*leader == context_.broker.config().node_id) return verify_here(std::move(request), std::move(done));
+  if (*leader == env_.config.node_id) return verify_here(std::move(request), std::move(done));
   remote_->verifier().verify(*leader, std::move(request), std::move(done));
 }
 
@@ -121,7 +124,8 @@ std::expected<TransactionView, ErrorCode> Coordinator::view(std::string_view tra
   std::optional<TransactionView> found;
   const ErrorCode error = runtime_->read(transactional_id, [&](const TransactionShard& shard) {
     const TransactionStore& store = shard.store();
-    const Transaction* transaction = remote_ ? store.find_committed(transactional_id) : store.find(transactional_id);
+    const Transaction* transaction =
+        role_.has_followers() ? store.find_committed(transactional_id) : store.find(transactional_id);
     if (transaction != nullptr) found = shard.view_of(std::string(transactional_id), *transaction);
   });
   if (error != ErrorCode::NONE) return std::unexpected(error);
@@ -135,7 +139,7 @@ std::vector<TransactionView> Coordinator::view_if(const std::function<bool(const
     const auto add = [&](const std::string& id, const Transaction& transaction) {
       if (is_wanted(transaction)) views.push_back(shard.view_of(id, transaction));
     };
-    if (remote_) return shard.store().for_each_committed(add);
+    if (role_.has_followers()) return shard.store().for_each_committed(add);
     for (const auto& [id, transaction] : shard.store().all()) add(id, transaction);
   });
   std::ranges::sort(views, {}, &TransactionView::transactional_id);
@@ -162,11 +166,11 @@ TransactionCounts Coordinator::counts() const {
       counts.oldest_open_started_at = std::min(started_at, counts.oldest_open_started_at.value_or(started_at));
     }
   });
-  counts.committed = context_.committed;
-  counts.aborted = context_.aborted;
-  counts.timed_out = context_.timed_out;
-  counts.expired_ids = context_.expired_ids;
-  counts.marker_retries = context_.marker_retries;
+  counts.committed = committed_;
+  counts.aborted = aborted_;
+  counts.timed_out = timed_out_;
+  counts.expired_ids = expired_ids_;
+  counts.marker_retries = marker_retries_;
   return counts;
 }
 
@@ -175,7 +179,7 @@ const coordinator::ShardTable& Coordinator::shards() const {
 }
 
 bool Coordinator::is_loading() const {
-  return runtime_->is_loading(*context_.broker.image());
+  return runtime_->is_loading(*env_.image());
 }
 
 }  // namespace cordwood::broker::transactions

@@ -5,6 +5,8 @@
 // usually before the call returns, otherwise on any thread.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <expected>
 #include <functional>
 #include <memory>
@@ -17,6 +19,14 @@
 #include "broker/transactions/transaction_view.h"
 #include "broker/transactions/verification_channel.h"
 #include "protocol/error_code.h"
+
+namespace cordwood::broker {
+class ClusterRole;
+class PartitionFlusher;
+class PartitionTable;
+class ProducerIdAllocator;
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::metadata {
 struct Image;
@@ -35,6 +45,10 @@ class TransactionShard;
 
 class Coordinator final : public VerificationChannel {
  public:
+  // `local_markers` writes to this broker's partitions.
+  Coordinator(const ServiceEnvironment& env, ClusterRole& role, const PartitionTable& partitions,
+              PartitionFlusher& flusher, MarkerChannel& local_markers, ProducerIdAllocator& producer_ids);
+  // For released programs (compat/).
   explicit Coordinator(Broker& broker);
   ~Coordinator() override;
 
@@ -55,6 +69,8 @@ class Coordinator final : public VerificationChannel {
 
   // A cluster member sends the request on if another broker coordinates the id.
   void verify(VerificationRequest request, Done done) override;
+  bool is_enabled() const override { return is_verification_enabled_; }
+  void enable_verification(bool is_enabled) { is_verification_enabled_ = is_enabled; }
 
   // The views of a single node include changes whose records are not committed yet. Those of a cluster member do not.
   //
@@ -69,14 +85,25 @@ class Coordinator final : public VerificationChannel {
   bool is_loading() const;
   const coordinator::ShardTable& shards() const;
 
-  LoadedEpochs& loaded_epochs() { return context_.loaded_epochs; }
+  LoadedEpochs& loaded_epochs() { return loaded_epochs_; }
 
  private:
   protocol::ErrorCode validate(std::string_view transactional_id, const Command& command) const;
   void verify_here(VerificationRequest request, Done done);
 
-  CoordinatorContext context_;
-  std::unique_ptr<RemoteChannels> remote_;  // null for a single node
+  const ServiceEnvironment& env_;
+  const ClusterRole& role_;
+  std::atomic<bool> is_verification_enabled_ = true;
+  // The shards refer to these through ShardDependencies.
+  std::atomic<TransactionVersion> feature_level_ = TransactionVersion::v0;
+  LoadedEpochs loaded_epochs_;
+  std::atomic<std::uint64_t> committed_ = 0;
+  std::atomic<std::uint64_t> aborted_ = 0;
+  std::atomic<std::uint64_t> timed_out_ = 0;
+  std::atomic<std::uint64_t> expired_ids_ = 0;
+  std::atomic<std::uint64_t> marker_retries_ = 0;
+
+  std::unique_ptr<RemoteChannels> remote_;  // null without other brokers
   std::unique_ptr<coordinator::CoordinatorRuntime<TransactionShard>> runtime_;
 };
 

@@ -1,4 +1,4 @@
-// What the shards of a transaction coordinator share. Thread safety: safe for all threads.
+// Declarations that a transaction coordinator and its shards have in common.
 #pragma once
 
 #include <atomic>
@@ -14,6 +14,9 @@ class MarkerChannel;
 
 namespace cordwood::broker::transactions {
 
+struct ShardDependencies;  // shard_dependencies.h
+
+// For released programs (compat/). It stands in for ShardDependencies.
 struct CoordinatorContext {
   explicit CoordinatorContext(Broker& owner) : broker(owner) {}
 

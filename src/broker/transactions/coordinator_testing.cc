@@ -5,7 +5,7 @@
 
 #include "broker/metadata/features.h"
 #include "broker/metadata/topic_name.h"
-#include "broker/topic_creation.h"
+#include "broker/role/topic_creator.h"
 #include "broker/transactions/coordinator.h"
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
@@ -56,8 +56,8 @@ TransactionalBroker::TransactionalBroker(const std::map<std::string, std::string
   broker_->create_topic("a", 1, topic_configs);
   broker_->create_topic("b", 1, topic_configs);
   const auto created = std::make_shared<std::promise<ErrorCode>>();
-  create_internal_topic(broker(), std::string(metadata::kTransactionState),
-                        [created](ErrorCode error) { created->set_value(error); });
+  broker().topic_creator().create(std::string(metadata::kTransactionState),
+                                  [created](ErrorCode error) { created->set_value(error); });
   if (created->get_future().get() != ErrorCode::NONE) fail_test("__transaction_state was not created");
 }
 

@@ -6,9 +6,9 @@
 #include <cstddef>
 #include <utility>
 
-#include "broker/broker.h"
+#include "broker/common/node_errors.h"
 #include "broker/replication/marker_channel.h"
-#include "broker/security/node_errors.h"
+#include "broker/transactions/shard_dependencies.h"
 #include "broker/transactions/transaction_rules.h"
 
 namespace cordwood::broker::transactions {
@@ -31,8 +31,9 @@ struct MarkerWriter::Delivery {
   bool has_warned = false;
 };
 
-MarkerWriter::MarkerWriter(CoordinatorContext& context, LeaderEpoch coordinator_epoch, OnWritten on_written)
-    : context_(context), coordinator_epoch_(coordinator_epoch), on_written_(std::move(on_written)) {}
+MarkerWriter::MarkerWriter(std::shared_ptr<const ShardDependencies> shared, LeaderEpoch coordinator_epoch,
+                           OnWritten on_written)
+    : shared_(std::move(shared)), coordinator_epoch_(coordinator_epoch), on_written_(std::move(on_written)) {}
 
 void MarkerWriter::start(const std::string& transactional_id, const Transaction& prepared,
                          coordinator::Operation& operation) {
@@ -51,8 +52,7 @@ const std::vector<TopicPartition>* MarkerWriter::failed_partitions(std::string_v
 
 // The shard may be gone once its lock is released, so `this` is used only inside ShardHandle::run().
 void MarkerWriter::send(std::shared_ptr<Delivery> delivery, coordinator::Operation& operation) {
-  MarkerChannel& channel = context_.cluster_markers ? *context_.cluster_markers : context_.broker.marker_channel();
-  operation.after_unlock([this, &channel, delivery = std::move(delivery)] {
+  operation.after_unlock([this, &channel = shared_->markers, delivery = std::move(delivery)] {
     auto done = [this, delivery](std::span<const ErrorCode> errors) {
       delivery->shard.run(delivery->transactional_id,
                           [&](coordinator::Operation& later) { receive(delivery, errors, later); });
@@ -93,7 +93,7 @@ void MarkerWriter::receive(const std::shared_ptr<Delivery>& delivery, std::span<
 // unloaded as soon as the metadata says so.
 void MarkerWriter::retry(const std::shared_ptr<Delivery>& delivery, ErrorCode first_error,
                          coordinator::Operation& operation) {
-  ++context_.marker_retries;
+  ++shared_->marker_retries;
   if (delivery->backoff == kMaxMarkerBackoff && !std::exchange(delivery->has_warned, true)) {
     warn(fmt::format("Transaction {} cannot end because its marker for {} failed with {}. It is retried every second. "
                      "Consumers with read_committed wait until the partition accepts writes.",
@@ -101,15 +101,14 @@ void MarkerWriter::retry(const std::shared_ptr<Delivery>& delivery, ErrorCode fi
                      describe_node_error(first_error)),
          operation);
   }
-  const MonotonicNs deadline = context_.broker.clock().monotonic() + to_ns(delivery->backoff);
+  const MonotonicNs deadline = shared_->env.clock.monotonic() + to_ns(delivery->backoff);
   delivery->backoff = std::min(delivery->backoff + delivery->backoff, kMaxMarkerBackoff);
   operation.set_timer({delivery->transactional_id, kMarkerRetryTimer}, deadline,
                       [this, delivery](coordinator::Operation& later) { send(delivery, later); });
 }
 
 void MarkerWriter::warn(std::string message, coordinator::Operation& operation) const {
-  operation.after_unlock(
-      [&logger = context_.broker.logger(), message = std::move(message)] { logger.warn("{}", message); });
+  operation.after_unlock([&logger = shared_->env.logger, message = std::move(message)] { logger.warn("{}", message); });
 }
 
 }  // namespace cordwood::broker::transactions

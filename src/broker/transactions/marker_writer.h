@@ -27,6 +27,8 @@ class MarkerWriter {
   // Runs as an operation on the transactional id.
   using OnWritten = std::function<void(const std::string& transactional_id, coordinator::Operation&)>;
 
+  MarkerWriter(std::shared_ptr<const ShardDependencies> shared, LeaderEpoch coordinator_epoch, OnWritten on_written);
+  // For released programs (compat/).
   MarkerWriter(CoordinatorContext& context, LeaderEpoch coordinator_epoch, OnWritten on_written);
 
   // `prepared` must be committed in the coordinator's log, so that no later coordinator can decide differently.
@@ -45,7 +47,7 @@ class MarkerWriter {
              coordinator::Operation& operation);
   void warn(std::string message, coordinator::Operation& operation) const;
 
-  CoordinatorContext& context_;
+  const std::shared_ptr<const ShardDependencies> shared_;
   const LeaderEpoch coordinator_epoch_;
   const OnWritten on_written_;
   std::map<std::string, std::vector<TopicPartition>, std::less<>> failed_partitions_;

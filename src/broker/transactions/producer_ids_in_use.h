@@ -10,20 +10,35 @@
 #include <cstdint>
 
 #include "base/types.h"
+#include "storage/manager/log_manager.h"
 
 namespace cordwood::broker {
 
 class Broker;
+class ClusterRole;
+class ProducerIdAllocator;
+namespace metadata {
+struct Image;
+}
+namespace transactions {
+class LoadedEpochs;
+}
 
-// Checks every partition; those that are still recovering are judged by their producer snapshots. Call it once, after
-// LogManager::load() and before the first request. Blocks until the controller has committed the change, if there is
-// one.
+// Records the epochs of the log's producers, and returns an id above all of them. Any thread.
+std::int64_t survey_producers(const storage::PartitionLog& log, transactions::LoadedEpochs& epochs);
+
+// The same for every log. Those that are still recovering are judged by their producer snapshots, so survey each again
+// when it has loaded. Call it after LogManager::load() and before the first request. It waits for the disk.
+std::int64_t survey_producers(storage::LogManager& logs, io::FileSystem& fs, const metadata::Image& image,
+                              transactions::LoadedEpochs& epochs);
+
+// Skips all ids below `first_unused`, unless other brokers hand out ids too. Does not wait for the controller. Any
+// thread.
+void skip_producer_ids_below(ClusterRole& role, ProducerIdAllocator& allocator, std::int64_t first_unused);
+
+// For released programs (compat/). The first surveys every log and waits for the controller. The second surveys one.
 void skip_producer_ids_in_use(Broker& broker);
-
-// Checks one partition that finished recovering later. Does not wait for the controller. Any thread.
 void skip_producer_ids_of(Broker& broker, const TopicPartition& partition);
-
-// Skips all ids below `first_unused`. Does not wait for the controller. Any thread.
 void skip_producer_ids_below(Broker& broker, std::int64_t first_unused);
 
 }  // namespace cordwood::broker

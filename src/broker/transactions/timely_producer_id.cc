@@ -5,13 +5,12 @@
 #include <memory>
 #include <utility>
 
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
+#include "broker/role/cluster_role.h"
 #include "broker/transactions/producer_ids.h"
 
 namespace cordwood::broker::transactions {
 namespace {
-
-constexpr DurationMs kMaxProducerIdWait{1'000};
 
 // The allocator and the deadline race to finish it.
 struct ProducerIdWait {
@@ -25,13 +24,15 @@ struct ProducerIdWait {
 
 }  // namespace
 
-void allocate_timely_producer_id(Broker& broker, std::function<void(std::optional<ProducerId>)> done) {
+void allocate_timely_producer_id(const ServiceEnvironment& env, const ClusterRole& role, ProducerIdAllocator& allocator,
+                                 std::function<void(std::optional<ProducerId>)> done) {
   const auto wait = std::make_shared<ProducerIdWait>();
   wait->done = std::move(done);
-  broker.producer_ids().allocate(
+  allocator.allocate(
       [wait](Result<std::int64_t> id) { wait->finish(id ? std::optional(ProducerId{*id}) : std::nullopt); });
-  if (wait->is_finished || !broker.is_cluster_member()) return;
-  broker.timers().schedule(broker.clock().monotonic() + to_ns(kMaxProducerIdWait), [weak = std::weak_ptr(wait)] {
+  const std::optional<DurationMs> max_wait = role.max_controller_wait();
+  if (wait->is_finished || !max_wait) return;
+  env.timers.schedule(env.clock.monotonic() + to_ns(*max_wait), [weak = std::weak_ptr(wait)] {
     if (const std::shared_ptr<ProducerIdWait> late = weak.lock()) late->finish(std::nullopt);
   });
 }

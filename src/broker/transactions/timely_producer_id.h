@@ -8,12 +8,19 @@
 
 namespace cordwood::broker {
 class Broker;
-}
+class ClusterRole;
+class ProducerIdAllocator;
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::transactions {
 
 // Calls `done` once, before this returns or later on any thread. It gets nothing if the next block of ids cannot be
-// allocated or, in a cluster, does not arrive within a second. Respond with COORDINATOR_LOAD_IN_PROGRESS in that case.
+// allocated or exceeds ClusterRole::max_controller_wait(). Respond with COORDINATOR_LOAD_IN_PROGRESS in that case.
+void allocate_timely_producer_id(const ServiceEnvironment& env, const ClusterRole& role, ProducerIdAllocator& allocator,
+                                 std::function<void(std::optional<ProducerId>)> done);
+
+// For released programs (compat/).
 void allocate_timely_producer_id(Broker& broker, std::function<void(std::optional<ProducerId>)> done);
 
 }  // namespace cordwood::broker::transactions

@@ -22,7 +22,7 @@ struct Circumstances {
   std::optional<ProducerId> unused_producer_id;
   // The highest epoch that the partitions had for the id's producer when they were loaded (loaded_epochs.h).
   std::optional<ProducerEpoch> epoch_in_partitions;
-  // In a cluster, another broker may have become the coordinator without this one knowing.
+  // ClusterRole::can_fail_over(): another broker may have become the coordinator without this one knowing.
   bool is_cluster_member = false;
 };
 

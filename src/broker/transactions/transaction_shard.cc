@@ -5,9 +5,10 @@
 #include <utility>
 #include <variant>
 
-#include "broker/broker.h"
+#include "broker/configs/topic_configs.h"
 #include "broker/metadata/controller/adoption_survey.h"
 #include "broker/transactions/producer_ids_in_use.h"
+#include "broker/transactions/shard_dependencies.h"
 #include "broker/transactions/timely_producer_id.h"
 
 namespace cordwood::broker::transactions {
@@ -20,11 +21,11 @@ constexpr DurationMs kCompletionRetryDelay{500};
 
 }  // namespace
 
-TransactionShard::TransactionShard(CoordinatorContext& context, LeaderEpoch coordinator_epoch)
-    : context_(context),
-      markers_(context, coordinator_epoch,
+TransactionShard::TransactionShard(std::shared_ptr<const ShardDependencies> shared, LeaderEpoch coordinator_epoch)
+    : shared_(std::move(shared)),
+      markers_(shared_, coordinator_epoch,
                [this](const std::string& id, Operation& operation) { complete(id, operation); }),
-      allows_waiting_(context.broker.config().add_partitions_to_txn_retry_backoff_max_ms > DurationMs{0}) {}
+      allows_waiting_(shared_->env.config.add_partitions_to_txn_retry_backoff_max_ms > DurationMs{0}) {}
 
 void TransactionShard::handle(std::shared_ptr<PendingCommand> pending, Operation& operation) {
   if (unreadable_ids_.contains(pending->transactional_id)) {
@@ -46,12 +47,12 @@ void TransactionShard::handle(std::shared_ptr<PendingCommand> pending, Operation
 
 Circumstances TransactionShard::circumstances_of(const PendingCommand& pending, const Transaction* current) const {
   Circumstances circumstances;
-  circumstances.now = context_.broker.clock().now();
-  circumstances.feature_level = context_.feature_level;
-  circumstances.is_cluster_member = context_.broker.is_cluster_member();
+  circumstances.now = shared_->env.clock.now();
+  circumstances.feature_level = shared_->feature_level;
+  circumstances.is_cluster_member = shared_->role.can_fail_over();
   circumstances.unused_producer_id = pending.unused_producer_id;
   if (current != nullptr && std::holds_alternative<InitProducer>(pending.command)) {
-    circumstances.epoch_in_partitions = context_.loaded_epochs.find(current->producer.id);
+    circumstances.epoch_in_partitions = shared_->loaded_epochs.find(current->producer.id);
   }
   return circumstances;
 }
@@ -67,11 +68,11 @@ void TransactionShard::write_decision(const PendingCommand& pending, Transaction
   operation.when_done([this, id = record.transactional_id, is_timeout](ErrorCode error, Operation& later) {
     if (error != ErrorCode::NONE) return resume_waiting(id, later);
     const Transaction& prepared = *store_.find(id);
-    ++(prepared.state == TransactionState::prepare_commit ? context_.committed : context_.aborted);
+    ++(prepared.state == TransactionState::prepare_commit ? shared_->committed : shared_->aborted);
     markers_.start(id, prepared, later);
     if (!is_timeout) return;
-    ++context_.timed_out;
-    later.after_unlock([&logger = context_.broker.logger(), id, timeout = prepared.timeout] {
+    ++shared_->timed_out;
+    later.after_unlock([&logger = shared_->env.logger, id, timeout = prepared.timeout] {
       logger.info("Transaction {} is aborted because it has been open for more than its timeout of {} ms.",
                   quote_transactional_id(id), timeout);
     });
@@ -92,14 +93,15 @@ bool TransactionShard::needs_flush(const Transaction& transaction) const {
 }
 
 bool TransactionShard::flushes_every_record(const TopicPartition& name) const {
-  const std::shared_ptr<Partition> partition = context_.broker.partitions().find(name);
-  return (partition ? partition->log()->config() : context_.broker.log_config(name.topic)).flush_messages == 1;
+  const std::shared_ptr<Partition> partition = shared_->partitions.find(name);
+  if (partition) return partition->log()->config().flush_messages == 1;
+  return configs::make_log_config(shared_->env.config, *shared_->env.image(), name.topic).flush_messages == 1;
 }
 
 // This record needs no flush of its own. If it is lost, the markers are written again.
 void TransactionShard::complete(const std::string& transactional_id, Operation& operation) {
   const Transaction& prepared = *store_.find(transactional_id);
-  operation.write(*this, TransactionRecord{transactional_id, completed(prepared, context_.broker.clock().now())});
+  operation.write(*this, TransactionRecord{transactional_id, completed(prepared, shared_->env.clock.now())});
   resume_waiting(transactional_id, operation);
 }
 
@@ -117,12 +119,14 @@ void TransactionShard::on_rolled_back(const std::string& transactional_id, Error
 }
 
 void TransactionShard::allocate_producer_id(std::shared_ptr<PendingCommand> pending, Operation& operation) {
-  operation.after_unlock([this, &broker = context_.broker, shard = operation.shard(), pending = std::move(pending)] {
-    allocate_timely_producer_id(broker, [this, shard, pending](std::optional<ProducerId> id) {
-      if (!id) return pending->done(Reply::failure(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
-      pending->unused_producer_id = id;
-      handle_again(this, shard, pending);
-    });
+  operation.after_unlock([this, shared = shared_, shard = operation.shard(), pending = std::move(pending)] {
+    allocate_timely_producer_id(shared->env, shared->role, shared->producer_ids,
+                                [this, shard, pending](std::optional<ProducerId> id) {
+                                  if (!id)
+                                    return pending->done(Reply::failure(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
+                                  pending->unused_producer_id = id;
+                                  handle_again(this, shard, pending);
+                                });
   });
 }
 
@@ -131,7 +135,7 @@ void TransactionShard::wait_for_completion(std::shared_ptr<PendingCommand> pendi
   const auto [entry, is_first] = waiting_.try_emplace(pending->transactional_id);
   entry->second.push_back(std::move(pending));
   if (!is_first) return;
-  const DurationMs max_wait = context_.broker.config().add_partitions_to_txn_retry_backoff_max_ms;
+  const DurationMs max_wait = shared_->env.config.add_partitions_to_txn_retry_backoff_max_ms;
   operation.set_timer({entry->first, kWaitTimer}, deadline_after(max_wait),
                       [this, id = entry->first](Operation& later) { resume_waiting(id, later); });
 }
@@ -168,13 +172,13 @@ TransactionView TransactionShard::view_of(const std::string& transactional_id, c
 }
 
 EncodedTransaction TransactionShard::encode(const TransactionRecord& record) const {
-  return encode_transaction(record, context_.feature_level);
+  return encode_transaction(record, shared_->feature_level);
 }
 
 Result<void> TransactionShard::replay(BytesView key, std::optional<BytesView> value, coordinator::Journal& journal) {
   Result<void> replayed = store_.replay(key, value, journal);
   const bool is_unreadable = !replayed && replayed.error().code == Errc::unsupported;
-  if (!context_.broker.is_cluster_member() || (!is_unreadable && unreadable_ids_.empty())) return replayed;
+  if (!shared_->role.can_fail_over() || (!is_unreadable && unreadable_ids_.empty())) return replayed;
   const Result<TransactionRecord> tombstone = decode_transaction(key, std::nullopt);
   if (tombstone && is_unreadable) {
     // An earlier value of the id must not be aborted, expired or completed in its place.
@@ -196,10 +200,9 @@ void TransactionShard::on_loaded(Operation& operation) {
     if (transaction.is_completing()) markers_.start(id, transaction, operation);
   }
   // A restored or imported log may name producers that the metadata log does not know and that have written nothing.
-  // In a cluster, the ids come from the blocks of all brokers.
-  if (first_unused > 0 && !context_.broker.is_cluster_member()) skip_producer_ids_below(context_.broker, first_unused);
+  if (first_unused > 0) skip_producer_ids_below(shared_->role, shared_->producer_ids, first_unused);
   if (!unreadable_ids_.empty()) {
-    context_.broker.logger().warn(
+    shared_->env.logger.warn(
         "{} transactional ids, such as {}, were last written by a newer broker in a format that Cordwood cannot read. "
         "Their requests fail with UNSUPPORTED_VERSION until such a broker leads their partition of "
         "__transaction_state.",
@@ -211,7 +214,7 @@ void TransactionShard::on_loaded(Operation& operation) {
 // As in Kafka, the first checks come a whole interval after a load. A client whose transaction timed out while the
 // broker was down can still commit it until then.
 void TransactionShard::schedule_checks(Operation& operation) {
-  const Config& config = context_.broker.config();
+  const Config& config = shared_->env.config;
   if (!is_timeout_check_scheduled_ && store_.count(TransactionState::ongoing) > 0) {
     is_timeout_check_scheduled_ = true;
     operation.set_timer({"", kTimeoutCheckTimer},
@@ -228,7 +231,7 @@ void TransactionShard::schedule_checks(Operation& operation) {
 
 // Each abort is an operation of its own, so that one failure does not undo the others. The next check repeats it.
 void TransactionShard::abort_timed_out(Operation& operation) {
-  const TimestampMs now = context_.broker.clock().now();
+  const TimestampMs now = shared_->env.clock.now();
   for (const auto& [id, transaction] : store_.all()) {
     if (!has_timed_out(transaction, now)) continue;
     auto pending = std::make_shared<PendingCommand>();
@@ -242,8 +245,8 @@ void TransactionShard::abort_timed_out(Operation& operation) {
 }
 
 void TransactionShard::delete_expired(Operation& operation) {
-  const TimestampMs now = context_.broker.clock().now();
-  const DurationMs expiration = context_.broker.config().transactional_id_expiration_ms;
+  const TimestampMs now = shared_->env.clock.now();
+  const DurationMs expiration = shared_->env.config.transactional_id_expiration_ms;
   std::vector<TransactionRecord> tombstones;
   for (const auto& [id, transaction] : store_.all()) {
     if (has_expired(transaction, now, expiration)) tombstones.push_back({id, std::nullopt});
@@ -252,7 +255,7 @@ void TransactionShard::delete_expired(Operation& operation) {
     operation.allow_several_batches();
     operation.write_all(*this, tombstones);
     operation.when_done([this, count = tombstones.size()](ErrorCode error, Operation& /*later*/) {
-      if (error == ErrorCode::NONE) context_.expired_ids += count;
+      if (error == ErrorCode::NONE) shared_->expired_ids += count;
     });
   }
   is_expiry_check_scheduled_ = false;
@@ -260,7 +263,7 @@ void TransactionShard::delete_expired(Operation& operation) {
 }
 
 MonotonicNs TransactionShard::deadline_after(DurationMs delay) const {
-  return context_.broker.clock().monotonic() + to_ns(delay);
+  return shared_->env.clock.monotonic() + to_ns(delay);
 }
 
 }  // namespace cordwood::broker::transactions

@@ -42,6 +42,8 @@ struct PendingCommand {
 
 class TransactionShard final : public coordinator::StateMachine {
  public:
+  TransactionShard(std::shared_ptr<const ShardDependencies> shared, LeaderEpoch coordinator_epoch);
+  // For released programs (compat/).
   TransactionShard(CoordinatorContext& context, LeaderEpoch coordinator_epoch);
 
   // `operation` must be one on the command's transactional id.
@@ -82,7 +84,7 @@ class TransactionShard final : public coordinator::StateMachine {
   void delete_expired(coordinator::Operation& operation);
   MonotonicNs deadline_after(DurationMs delay) const;
 
-  CoordinatorContext& context_;
+  const std::shared_ptr<const ShardDependencies> shared_;
   TransactionStore store_;
   MarkerWriter markers_;
   std::map<std::string, std::vector<std::shared_ptr<PendingCommand>>> waiting_;  // by id, in order of arrival

@@ -58,6 +58,10 @@ class VerificationChannel {
 
   virtual ~VerificationChannel() = default;
 
+  // The current value of transaction.partition.verification.enable. It takes no lock. If it is false, only writes in
+  // the mode `add` need verify().
+  virtual bool is_enabled() const { return true; }
+
   // Never blocks. Calls `done` exactly once, with no lock held: usually before it returns, otherwise on any thread. The
   // caller must not hold a lock of a partition or a coordinator.
   //

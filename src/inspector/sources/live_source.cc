@@ -7,11 +7,12 @@
 
 #include "broker/config.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/security/listener_settings.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/integrity/integrity_report.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication_health.h"
-#include "broker/security/listener_settings.h"
+#include "broker/role/cluster_role.h"
 #include "inspector/cluster/coordinator_coverage.h"
 #include "inspector/cluster/integrity_view.h"
 #include "inspector/sources/group_facts.h"
@@ -111,7 +112,7 @@ std::optional<RateMeter::Rate> RateMeter::rate_of(const void* what, const Counts
 LiveSource::LiveSource(const broker::View& view, const Clock& clock, TimestampMs started, node::ClusterControl* cluster)
     : view_(view), clock_(clock), started_(started), peers_{&view, cluster, &view.config()} {}
 
-Placement LiveSource::placement() { return {view_.image(), view_.config().node_id, view_.config().is_cluster_member}; }
+Placement LiveSource::placement() { return {view_.image(), view_.config().node_id, view_.role().has_other_brokers()}; }
 
 api::About LiveSource::about() {
   api::About about;
@@ -273,7 +274,7 @@ api::Topic LiveSource::metadata_topic() const {
   row.state = api::PartitionState::online;
   row.directory = log->directory();
   if (const std::optional<NodeId> leader = view_.quorum().leader) row.leader = leader->value;
-  if (!view_.config().is_cluster_member) row.replicas = row.isr = {view_.config().node_id.value};
+  if (view_.role().is_own_controller()) row.replicas = row.isr = {view_.config().node_id.value};
   row.log_start = log->log_start_offset().value;
   row.high_watermark = log->high_watermark().value;
   row.log_end = log->log_end_offset().value;
@@ -293,7 +294,7 @@ PartitionAt LiveSource::metadata_partition() const {
   at.log_directory = io::Path(io::parent_of(at.directory));
   at.config = at.log->config();
   if (const std::optional<NodeId> leader = view_.quorum().leader) at.leader = leader->value;
-  if (!view_.config().is_cluster_member) at.replicas = at.isr = {view_.config().node_id.value};
+  if (view_.role().is_own_controller()) at.replicas = at.isr = {view_.config().node_id.value};
   at.retention_check_interval = view_.config().log_retention_check_interval_ms;
   return at;
 }

@@ -3,8 +3,8 @@
 #include <cstdint>
 #include <utility>
 
+#include "broker/configs/security/listener_settings.h"
 #include "broker/exchange.h"
-#include "broker/security/listener_settings.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/sasl_authenticate.h"
 #include "protocol/messages/sasl_handshake.h"

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/configs/security/listener_settings.h"
 #include "broker/security/acl/standard_authorizer.h"
-#include "broker/security/listener_settings.h"
 #include "node/listener_options.h"
 #include "security/sasl/scram.h"
 

@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include "base/resources/descriptor_budget.h"
+#include "broker/role/cluster_role.h"
 #include "node/descriptors/descriptor_needs.h"
 #include "storage/manager/log_manager.h"
 #include "storage/segment/open_files.h"
@@ -16,7 +17,7 @@ std::int64_t own_connection_share(const DescriptorBudget& budget, broker::Broker
   if (budget.has_cluster_needs()) return budget.connections(0);
   const broker::Config& config = broker.config();
   const std::int64_t share = budget.connections(fixed_descriptors(config, &broker.memory()));
-  if (!config.is_cluster_member) return share;
+  if (!broker.cluster_role().has_other_brokers()) return share;
   // A member of a large cluster may work with only a few of its peers, so clients always keep half of their share.
   const std::int64_t outgoing = outgoing_descriptors(config, peers);
   if (outgoing > share / 2) {

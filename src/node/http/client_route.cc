@@ -6,9 +6,10 @@
 
 #include "broker/broker.h"
 #include "broker/config.h"
+#include "broker/configs/cluster_settings.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/security/listener_settings.h"
 #include "broker/security/acl/inspector_principal.h"
-#include "broker/security/listener_settings.h"
 #include "broker/security/security.h"
 #include "broker/security/tls/listener_tls.h"
 #include "net/server.h"
@@ -47,7 +48,7 @@ Result<ClientRoute> open_client_route(broker::Broker& broker, net::Server& serve
                                       const security::Environment& environment) {
   const broker::Config& config = broker.config();
   if (config.listeners.empty()) return Error{Errc::unsupported, "the broker has no listener"};
-  if (!config.is_cluster_member) {
+  if (!broker::configs::connects_to_other_nodes(config)) {
     return ClientRoute{.host = "127.0.0.1", .port = config.listeners.front().port, .connect = [&server] {
                          return server.connect_in_process(std::string(broker::kInspectorPrincipal));
                        }};

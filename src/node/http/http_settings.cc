@@ -10,9 +10,10 @@
 #include "base/text/log_escape.h"
 #include "base/text/strings.h"
 #include "broker/config.h"
+#include "broker/configs/cluster_settings.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/security/listener_settings.h"
 #include "broker/security/acl/standard_authorizer.h"
-#include "broker/security/listener_settings.h"
 #include "node/http_endpoint.h"
 #include "security/tls/tls_context.h"
 
@@ -106,7 +107,7 @@ bool is_secured_broker(const broker::Config& config) {
   };
   // A single node opens no controller port.
   return broker::has_authorizer_class(config) || std::ranges::any_of(config.listeners, is_secured) ||
-         (config.is_cluster_member && is_secured(config.controller_listener));
+         (broker::configs::connects_to_other_nodes(config) && is_secured(config.controller_listener));
 }
 
 std::string generate_token() {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/role/cluster_role.h"
 #include "net/server.h"
 #include "node/metrics.h"
 #include "storage/log/retention_outlook.h"
@@ -30,7 +31,7 @@ NodeMetrics::NodeMetrics(broker::Broker& broker, const net::Server& server, Opti
       options_(std::move(options)),
       devices_(*broker.environment().fs, broker.clock()),
       timestamps_loaded_at_(broker.clock().monotonic()),
-      leaders_(broker.is_cluster_member() ? std::make_unique<LeaderOffsets>(broker) : nullptr) {
+      leaders_(broker.cluster_role().has_other_brokers() ? std::make_unique<LeaderOffsets>(broker) : nullptr) {
   measure_loops();
 }
 

@@ -5,11 +5,12 @@
 
 #include "broker/configs/groups/group_settings.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/role/cluster_role.h"
 
 namespace cordwood::server {
 
 void warn_about_replication_factors(broker::Broker& broker) {
-  if (broker.is_cluster_member()) return;
+  if (broker.cluster_role().has_followers()) return;
   const auto check = [&](std::string_view topic, std::string_view key, int factor, std::string_view feature) {
     if (factor <= 1 || broker.image()->topic(std::string(topic)) != nullptr) return;
     broker.logger().warn("{} is {}, so this single broker cannot create {}, and {} will not work; set it to 1", key,

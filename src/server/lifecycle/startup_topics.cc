@@ -11,13 +11,12 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "broker/metadata/controller_channel.h"
+#include "broker/role/cluster_role.h"
 #include "broker/topic_creation.h"
 
 namespace cordwood::server {
 namespace {
 
-using broker::metadata::Controller;
 using broker::metadata::Image;
 
 void warn_if_partition_count_differs(broker::Broker& broker, const Image& image, const StartupTopic& topic) {
@@ -29,56 +28,20 @@ void warn_if_partition_count_differs(broker::Broker& broker, const Image& image,
       topic.name, *topic.partitions, existing->partitions.size());
 }
 
-// Returns no records if the topic exists.
-Result<std::vector<broker::metadata::MetadataRecord>> decide_startup_topic(broker::Broker& broker, const Image& image,
-                                                                           const StartupTopic& topic) {
-  if (image.topic(topic.name)) return std::vector<broker::metadata::MetadataRecord>();
+Result<void> create_startup_topic(broker::Broker& broker, const StartupTopic& topic) {
+  if (broker.image()->topic(topic.name)) return {};
+  broker::ClusterRole& role = broker.cluster_role();
   auto request = broker::automatic_topic(broker.config(), topic.name);
   if (topic.partitions) request.num_partitions = *topic.partitions;
-  request.replication_factor = 1;
-  auto created = broker::metadata::decide_create_topics(image, {request}, broker::topic_rules(broker));
-  const broker::metadata::Refusal& rejection = created.topics.front().refusal;
-  if (rejection.code == protocol::ErrorCode::NONE) return std::move(created.records);
-  return Error{Errc::invalid, rejection.message.value_or("the controller rejected it")};
-}
-
-Result<void> create_startup_topic(broker::Broker& broker, const StartupTopic& topic) {
-  // Shared, because the controller's thread may still be inside set_value() when this function returns.
-  const auto outcome = std::make_shared<std::promise<Result<void>>>();
-  std::future<Result<void>> future = outcome->get_future();
-  broker.controller().submit([&broker, topic, outcome](const Image& image) {
-    Controller::Decision decision;
-    auto records = decide_startup_topic(broker, image, topic);
-    if (!records) {
-      outcome->set_value(records.error());
-    } else if (records->empty()) {
-      outcome->set_value({});
-    } else {
-      decision.records = *std::move(records);
-      decision.done = [outcome](const Result<std::shared_ptr<const Image>>& written) {
-        outcome->set_value(written ? Result<void>() : Result<void>(written.error()));
-      };
-    }
-    return decision;
-  });
-  return future.get();
-}
-
-Result<void> create_startup_topic_in_cluster(broker::Broker& broker, const StartupTopic& topic) {
-  using protocol::CreateTopicsResponse;
-  protocol::CreateTopicsRequest request;
-  request.topics = {broker::automatic_topic(broker.config(), topic.name)};
-  if (topic.partitions) request.topics.front().num_partitions = *topic.partitions;
-  const auto outcome = std::make_shared<std::promise<Result<protocol::Reply<CreateTopicsResponse>>>>();
-  auto future = outcome->get_future();
-  broker::metadata::call_controller<CreateTopicsResponse>(
-      broker.controller_channel(), broker::metadata::ControllerLane::forwarding, std::move(request),
-      broker.config().request_timeout_ms, [outcome](auto reply) { outcome->set_value(std::move(reply)); });
-  const protocol::Reply<CreateTopicsResponse> reply = TRY(future.get());
-  for (const auto& created : reply.message.topics) {
-    using enum protocol::ErrorCode;
-    if (created.error_code == NONE || created.error_code == TOPIC_ALREADY_EXISTS) continue;
-    return Error{Errc::invalid, created.error_message.value_or(std::string(name_of(created.error_code)))};
+  if (!role.has_followers()) request.replication_factor = 1;
+  // Shared, because the other thread may still be inside set_value() when this function returns.
+  const auto outcome = std::make_shared<std::promise<broker::TopicErrors>>();
+  std::future<broker::TopicErrors> errors = outcome->get_future();
+  role.create_topics({request}, {}, broker.config().request_timeout_ms,
+                     [outcome](const broker::TopicErrors& result) { outcome->set_value(result); });
+  for (const auto& [name, error] : errors.get()) {
+    if (error.code == protocol::ErrorCode::TOPIC_ALREADY_EXISTS) continue;
+    return Error{Errc::invalid, error.message.value_or(std::string(name_of(error.code)))};
   }
   return {};
 }
@@ -117,8 +80,7 @@ class MissingTopics {
 Result<void> create_startup_topics(broker::Broker& broker, const std::vector<StartupTopic>& topics) {
   for (const StartupTopic& topic : topics) {
     warn_if_partition_count_differs(broker, *broker.image(), topic);
-    const auto create = broker.is_cluster_member() ? create_startup_topic_in_cluster : create_startup_topic;
-    if (const Result<void> created = create(broker, topic); !created) {
+    if (const Result<void> created = create_startup_topic(broker, topic); !created) {
       return Error{created.error().code,
                    fmt::format("cannot create the topic of --topic {}: {}", topic.name, created.error().message())};
     }
@@ -130,7 +92,7 @@ Result<void> wait_for_startup_topics(broker::Broker& broker, const std::vector<S
                                      const std::function<bool()>& stop_requested) {
   constexpr std::chrono::milliseconds kPollInterval{50};
   constexpr DurationMs kMaxTimeWithoutProgress{300'000};
-  if (topics.empty() || !broker.is_cluster_member()) return {};
+  if (topics.empty() || !broker.cluster_role().image_may_lag()) return {};
   const auto missing = std::make_shared<MissingTopics>(topics);
   // The broker's own listener was added earlier, so it has created the partitions of an image when this one runs.
   broker.metadata_source().add_listener(

@@ -11,8 +11,9 @@
 #include "base/text/edit_distance.h"
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
+#include "broker/configs/cluster_settings.h"
 #include "broker/configs/listeners.h"
-#include "broker/security/listener_settings.h"
+#include "broker/configs/security/listener_settings.h"
 
 namespace cordwood::broker::configs {
 namespace {
@@ -159,7 +160,7 @@ bool satisfies(const ProtectiveKey& rule, std::string_view wanted, std::string_v
 
 bool is_read_by(const Config& config, const ListenerAddress& listener, const ProtectiveKey& rule) {
   if (!rule.applies_to(security_protocol_of(listener))) return false;
-  return rule.demand != Demand::trust_store || config.is_cluster_member ||
+  return rule.demand != Demand::trust_store || connects_to_other_nodes(config) ||
          client_certificate_level(text_for_listener(config, listener, "ssl.client.auth")) > 0;
 }
 
@@ -285,7 +286,7 @@ std::optional<std::string> find_unmet_protection(const Config& config, std::stri
   const std::optional<ListenerRequest> request = find_listener_request(config, letters);
   if (!request) return std::nullopt;
   const auto& [listener, mechanism, rule] = *request;
-  const bool is_idle = listener == &config.controller_listener && !config.is_cluster_member;
+  const bool is_idle = listener == &config.controller_listener && !connects_to_other_nodes(config);
   if (is_idle || !is_read_by(config, *listener, *rule)) return std::nullopt;
   // Another value that the listener inherits from the broker is not what a setting for this listener asks for.
   const std::string_view present = text_for_listener(config, *listener, rule->key, mechanism);

@@ -9,11 +9,12 @@
 #include <vector>
 
 #include "base/text/strings.h"
+#include "broker/configs/cluster_settings.h"
 #include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/security/listener_settings.h"
 #include "broker/configs/security/protection_requests.h"
 #include "broker/configs/setting_messages.h"
-#include "broker/security/listener_settings.h"
 
 namespace cordwood::broker::configs {
 namespace {
@@ -92,7 +93,7 @@ Result<void> check_sasl_mechanisms(const Config& config) {
     if (!uses_sasl(security_protocol_of(listener))) continue;
     const std::vector<std::string> enabled =
         TRY(read_mechanisms(listener_value(config, listener, kEnabledMechanismsKey), "the listener " + listener.name));
-    if (!config.is_cluster_member || listener.name != config.inter_broker_listener_name) continue;
+    if (!connects_to_other_nodes(config) || listener.name != config.inter_broker_listener_name) continue;
     const ListenerValue own = listener_value(config, listener, "sasl.mechanism.inter.broker.protocol");
     TRY(read_mechanisms(own, "the inter-broker listener"));
     if (std::ranges::count(enabled, *own.text) == 0) {
@@ -101,7 +102,7 @@ Result<void> check_sasl_mechanisms(const Config& config) {
                    "for inter-broker communication"};
     }
   }
-  if (config.is_cluster_member && uses_sasl(security_protocol_of(config.controller_listener))) {
+  if (connects_to_other_nodes(config) && uses_sasl(security_protocol_of(config.controller_listener))) {
     TRY(read_mechanisms(listener_value(config, config.controller_listener, "sasl.mechanism.controller.protocol"),
                         "the controller listener"));
   }

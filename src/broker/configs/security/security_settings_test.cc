@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/configs/config_providers.h"
-#include "broker/security/listener_settings.h"
+#include "broker/configs/security/listener_settings.h"
 #include "io/memory_file_system.h"
 
 namespace cordwood::broker::configs::security_settings_test {

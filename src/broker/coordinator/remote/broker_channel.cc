@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 
 namespace cordwood::broker::coordinator {
 namespace {
@@ -13,13 +13,14 @@ Error channel_stopped_error() {
 
 }  // namespace
 
-BrokerChannel::BrokerChannel(Broker& broker, const std::string& name, std::string purpose)
-    : loop_(broker.control_loop()),
-      client_(loop_, broker.logger(),
-              {.client_id = fmt::format("broker-{}-{}", broker.config().node_id, name),
-               .listener_name = broker.config().inter_broker_listener_name,
-               .request_timeout = broker.config().request_timeout_ms,
-               .image = [&broker] { return broker.image(); },
+BrokerChannel::BrokerChannel(const ServiceEnvironment& env, protocol::ClientLoop& loop, const std::string& name,
+                             std::string purpose)
+    : loop_(loop),
+      client_(loop_, env.logger,
+              {.client_id = fmt::format("broker-{}-{}", env.config.node_id, name),
+               .listener_name = env.config.inter_broker_listener_name,
+               .request_timeout = env.config.request_timeout_ms,
+               .image = [&env] { return env.image(); },
                .purpose = std::move(purpose)}) {}
 
 void BrokerChannel::send(NodeId node, BrokerClient::Call call) {

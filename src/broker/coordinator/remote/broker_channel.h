@@ -18,7 +18,8 @@
 
 namespace cordwood::broker {
 class Broker;
-}
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::coordinator {
 
@@ -28,6 +29,9 @@ class BrokerChannel {
   static constexpr std::size_t kMaxWaitingPerBroker = 10'000;
 
   // `name` ends the client id, and `purpose` is BrokerClient::Options::purpose.
+  BrokerChannel(const ServiceEnvironment& env, protocol::ClientLoop& loop, const std::string& name,
+                std::string purpose);
+  // For released programs (compat/).
   BrokerChannel(Broker& broker, const std::string& name, std::string purpose);
 
   // Sends `request` in the highest of `versions` that `node` supports. `done` runs exactly once and must not block: on

@@ -18,7 +18,8 @@ class Counter;
 
 namespace cordwood::broker {
 class Broker;
-}
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::groups::consumer {
 
@@ -26,6 +27,8 @@ class RegexResolver;
 
 struct Environment {
   // Registers the metrics of consumer groups, so call it once per broker.
+  static Environment of(const ServiceEnvironment& env);
+  // For released programs (compat/).
   static Environment of(Broker& broker);
 
   const Config& config;

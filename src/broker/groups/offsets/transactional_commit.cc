@@ -7,12 +7,13 @@
 #include <utility>
 
 #include "base/io_pool.h"
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/coordinator/runtime.h"
-#include "broker/groups/coordinator.h"
 #include "broker/groups/group_shard.h"
 #include "broker/groups/offsets/offset_commit.h"
+#include "broker/groups/offsets_topic.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/partition_table.h"
 #include "broker/transactions/verification_channel.h"
 
 namespace cordwood::broker::groups {
@@ -41,14 +42,14 @@ ErrorCode to_group_coordinator_error(ErrorCode error) {
 
 // One request on its way through the steps. Only one thread at a time works on it.
 struct TransactionalCommit : std::enable_shared_from_this<TransactionalCommit> {
-  explicit TransactionalCommit(Broker& owner) : broker(owner) {}
+  explicit TransactionalCommit(const CommitDependencies& dependencies) : deps(dependencies) {}
 
   void start();
   void verify(const TopicPartition& partition, const Partition::Verification& verification);
   void append();
   void respond(ErrorCode error);
 
-  Broker& broker;
+  const CommitDependencies deps;
   std::string transactional_id;
   storage::TransactionalWrite write;
   storage::VerificationGuard guard;
@@ -59,14 +60,14 @@ struct TransactionalCommit : std::enable_shared_from_this<TransactionalCommit> {
 
 void TransactionalCommit::start() {
   if (commit.group_id.empty()) return respond(ErrorCode::INVALID_GROUP_ID);
-  if (!write.producer_bumps_epoch && !broker.verifies_transactions()) return append();
-  const std::int32_t partitions = broker.groups().runtime().partition_count();
+  if (!write.producer_bumps_epoch && !deps.verification.is_enabled()) return append();
+  const std::int32_t partitions = deps.groups.partition_count();
   if (partitions == 0) return respond(ErrorCode::COORDINATOR_NOT_AVAILABLE);
-  const auto partition = broker.partitions().find(kOffsetsTopic, partition_of(commit.group_id, partitions));
+  const auto partition = deps.partitions.find(kOffsetsTopic, partition_of(commit.group_id, partitions));
   if (!partition) return respond(ErrorCode::NOT_COORDINATOR);
   if (const auto verification = partition->try_begin_verification(write))
     return verify(partition->name(), *verification);
-  const bool is_posted = broker.io_pool().post(partition->write_lane(), [self = shared_from_this(), partition] {
+  const bool is_posted = deps.env.io_pool.post(partition->write_lane(), [self = shared_from_this(), partition] {
     self->verify(partition->name(), partition->begin_verification(self->write));
   });
   if (!is_posted) respond(ErrorCode::NOT_COORDINATOR);
@@ -76,16 +77,16 @@ void TransactionalCommit::verify(const TopicPartition& partition, const Partitio
   if (verification.error != ErrorCode::NONE) return respond(to_group_coordinator_error(verification.error));
   if (!verification.guard) return append();
   guard = verification.guard;
-  broker.verification_channel().verify({std::move(transactional_id),
-                                        write.producer_id,
-                                        write.producer_epoch,
-                                        {partition},
-                                        transactions::verification_mode_of_txn_offset_commit(commit.version)},
-                                       [self = shared_from_this()](std::span<const ErrorCode> errors) {
-                                         if (errors.front() != ErrorCode::NONE)
-                                           return self->respond(to_group_coordinator_error(errors.front()));
-                                         self->append();
-                                       });
+  deps.verification.verify({std::move(transactional_id),
+                            write.producer_id,
+                            write.producer_epoch,
+                            {partition},
+                            transactions::verification_mode_of_txn_offset_commit(commit.version)},
+                           [self = shared_from_this()](std::span<const ErrorCode> errors) {
+                             if (errors.front() != ErrorCode::NONE)
+                               return self->respond(to_group_coordinator_error(errors.front()));
+                             self->append();
+                           });
 }
 
 void TransactionalCommit::append() {
@@ -93,13 +94,12 @@ void TransactionalCommit::append() {
   if (write.producer_id.value < 0 || write.producer_epoch.value < 0) return respond(ErrorCode::UNKNOWN_SERVER_ERROR);
   const auto decide = [this](GroupShard& shard, coordinator::Operation& operation) {
     operation.write_in_transaction({{write.producer_id.value, write.producer_epoch.value},
-                                    {.requires_verification = broker.verifies_transactions(), .guard = guard}});
+                                    {.requires_verification = deps.verification.is_enabled(), .guard = guard}});
     return shard.commit_offsets(commit, operation);
   };
-  broker.groups().runtime().execute(commit.group_id, decide,
-                                    [self = shared_from_this()](ErrorCode rejection, ErrorCode write_error) {
-                                      self->respond(write_error != ErrorCode::NONE ? write_error : rejection);
-                                    });
+  deps.groups.execute(commit.group_id, decide, [self = shared_from_this()](ErrorCode rejection, ErrorCode write_error) {
+    self->respond(write_error != ErrorCode::NONE ? write_error : rejection);
+  });
 }
 
 void TransactionalCommit::respond(ErrorCode error) {
@@ -112,12 +112,12 @@ void TransactionalCommit::respond(ErrorCode error) {
 
 }  // namespace
 
-void commit_in_transaction(Broker& broker, const protocol::TxnOffsetCommitRequest& request, const Caller& caller,
-                           std::function<void(TxnOffsetCommitResponse)> done) {
-  auto decision = decide_committed_partitions(request, caller, *broker.image(),
-                                              broker.config().offset_metadata_max_bytes, broker.clock().now());
+void commit_in_transaction(const CommitDependencies& deps, const protocol::TxnOffsetCommitRequest& request,
+                           const Caller& caller, std::function<void(TxnOffsetCommitResponse)> done) {
+  auto decision = decide_committed_partitions(request, caller, *deps.env.image(),
+                                              deps.env.config.offset_metadata_max_bytes, deps.env.clock.now());
   if (!decision.commit) return done(std::move(decision.response));
-  const auto pending = std::make_shared<TransactionalCommit>(broker);
+  const auto pending = std::make_shared<TransactionalCommit>(deps);
   pending->transactional_id = request.transactional_id;
   pending->write = {.producer_id = ProducerId{request.producer_id},
                     .producer_epoch = ProducerEpoch{request.producer_epoch},

@@ -14,11 +14,34 @@
 
 namespace cordwood::broker {
 class Broker;
+class PartitionTable;
+struct ServiceEnvironment;
+namespace coordinator {
+template <class Machine>
+class CoordinatorRuntime;
 }
+namespace transactions {
+class VerificationChannel;
+}
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::groups {
 
+class GroupShard;
+
+// The references must outlive the commit.
+struct CommitDependencies {
+  const ServiceEnvironment& env;
+  const PartitionTable& partitions;
+  coordinator::CoordinatorRuntime<GroupShard>& groups;
+  transactions::VerificationChannel& verification;
+};
+
 // Never waits for the disk. `done` runs once, with no lock held, either before this returns or later on any thread.
+void commit_in_transaction(const CommitDependencies& deps, const protocol::TxnOffsetCommitRequest& request,
+                           const Caller& caller, std::function<void(protocol::TxnOffsetCommitResponse)> done);
+
+// For released programs (compat/).
 void commit_in_transaction(Broker& broker, const protocol::TxnOffsetCommitRequest& request, const Caller& caller,
                            std::function<void(protocol::TxnOffsetCommitResponse)> done);
 

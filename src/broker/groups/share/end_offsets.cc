@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/broker.h"
 #include "broker/coordinator/remote/broker_channel.h"
+#include "broker/groups/share/admin_dependencies.h"
 #include "broker/groups/share/async_loop.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/partition_table.h"
@@ -37,15 +37,15 @@ struct RemotePartitions {
 };
 
 struct EndOffsetSearch {
-  Broker& broker;
+  const AdminDependencies& deps;
   std::set<TopicPartition> wanted;  // by the next attempt
   std::function<void(const EndOffsets&)> done;
   EndOffsets found = {};
   int retries = 0;
 };
 
-EndOffset local_end_offset(Broker& broker, const TopicPartition& name) {
-  const std::shared_ptr<Partition> partition = broker.partitions().find(name);
+EndOffset local_end_offset(const AdminDependencies& deps, const TopicPartition& name) {
+  const std::shared_ptr<Partition> partition = deps.partitions.find(name);
   if (!partition) return {ErrorCode::NOT_LEADER_OR_FOLLOWER};
   if (const ErrorCode error = partition->check_leader(kAnyLeaderEpoch); error != ErrorCode::NONE) return {error};
   const Offset high_watermark = partition->log()->high_watermark();
@@ -91,21 +91,21 @@ void finish_end_offset_attempt(const std::shared_ptr<EndOffsetSearch>& search, s
   if (search->wanted.empty()) return search->done(search->found);
   const DurationMs backoff{kFirstEndOffsetBackoff.value << search->retries};
   ++search->retries;
-  search->broker.timers().schedule(search->broker.clock().monotonic() + to_ns(backoff),
+  search->deps.env.timers.schedule(search->deps.env.clock.monotonic() + to_ns(backoff),
                                    [search] { attempt_end_offsets(search); });
 }
 
 // Each attempt takes the leaders from the newest metadata, because a failed one is likely to have been replaced.
 void attempt_end_offsets(const std::shared_ptr<EndOffsetSearch>& search) {
-  Broker& broker = search->broker;
-  const auto image = broker.image();
+  const AdminDependencies& deps = search->deps;
+  const auto image = deps.env.image();
   std::map<NodeId, EndOffsets> by_leader;
   for (const TopicPartition& name : std::exchange(search->wanted, {})) {
     const metadata::PartitionState* state = image->partition(name);
     if (state == nullptr || !state->leader) {
       search->found[name] = {ErrorCode::LEADER_NOT_AVAILABLE};
-    } else if (!broker.is_cluster_member() || *state->leader == broker.config().node_id) {
-      search->found[name] = local_end_offset(broker, name);
+    } else if (!deps.role.is_remote(*state->leader)) {
+      search->found[name] = local_end_offset(deps, name);
     } else {
       by_leader[*state->leader][name] = {};
     }
@@ -113,9 +113,9 @@ void attempt_end_offsets(const std::shared_ptr<EndOffsetSearch>& search) {
 
   const auto remote = std::make_shared<std::vector<RemotePartitions>>();
   for (auto& [leader, offsets] : by_leader) remote->push_back({leader, std::move(offsets)});
-  const auto send = [&broker, remote](std::size_t index, Continuation next) {
+  const auto send = [&deps, remote](std::size_t index, Continuation next) {
     RemotePartitions& asked = (*remote)[index];
-    broker.share_coordinator().other_brokers().call<ListOffsetsResponse>(
+    deps.share_coordinator.other_brokers().call<ListOffsetsResponse>(
         asked.leader, latest_offsets_request(asked.offsets), kListOffsetsVersions,
         [&asked, next = std::move(next)](const Result<protocol::Reply<ListOffsetsResponse>>& reply) {
           read_latest_offsets(reply, asked.offsets);
@@ -129,9 +129,9 @@ void attempt_end_offsets(const std::shared_ptr<EndOffsetSearch>& search) {
 
 }  // namespace
 
-void find_end_offsets(Broker& broker, const std::set<TopicPartition>& partitions,
+void find_end_offsets(const AdminDependencies& deps, const std::set<TopicPartition>& partitions,
                       std::function<void(const EndOffsets&)> done) {
-  attempt_end_offsets(std::make_shared<EndOffsetSearch>(EndOffsetSearch{broker, partitions, std::move(done)}));
+  attempt_end_offsets(std::make_shared<EndOffsetSearch>(EndOffsetSearch{deps, partitions, std::move(done)}));
 }
 
 }  // namespace cordwood::broker::groups::share

@@ -17,6 +17,8 @@ class Counter;
 
 namespace cordwood::broker {
 class Broker;
+class ClusterRole;
+struct ServiceEnvironment;
 namespace share_state {
 class Persister;
 }
@@ -26,6 +28,8 @@ namespace cordwood::broker::groups::share {
 
 struct Environment {
   // Registers the metrics of share groups, so call it once per broker.
+  static Environment of(const ServiceEnvironment& env, const ClusterRole& role, share_state::Persister& persister);
+  // For released programs (compat/).
   static Environment of(Broker& broker);
 
   const Config& config;
@@ -34,7 +38,7 @@ struct Environment {
   std::function<std::shared_ptr<const metadata::Image>()> image;  // the current one
   std::function<share_state::Persister&()> persister;
   metrics::Counter& rebalances;
-  bool is_cluster_member = false;
+  bool is_cluster_member = false;  // ClusterRole::can_fail_over()
 };
 
 }  // namespace cordwood::broker::groups::share

@@ -2,10 +2,9 @@
 
 #include <utility>
 
-#include "broker/broker.h"
 #include "broker/coordinator/runtime.h"
-#include "broker/groups/coordinator.h"
 #include "broker/groups/group_shard.h"
+#include "broker/groups/share/admin_dependencies.h"
 #include "broker/groups/share/decisions.h"
 #include "broker/groups/share/state_requests.h"
 #include "broker/share_state/coordinator.h"
@@ -42,18 +41,19 @@ ErrorCode first_removal_error(const StateRequests& results, const metadata::Imag
 
 }  // namespace
 
-void delete_group_state(Broker& broker, const std::string& group_id, const std::function<void(ErrorCode)>& done) {
-  broker.groups().runtime().execute(
+void delete_group_state(const AdminDependencies& deps, const std::string& group_id,
+                        const std::function<void(ErrorCode)>& done) {
+  deps.groups.execute(
       group_id,
       [&](GroupShard& shard, coordinator::Operation& operation) {
-        return begin_group_deletion(shard, {group_id, *broker.image(), operation});
+        return begin_group_deletion(shard, {group_id, *deps.env.image(), operation});
       },
-      [&broker, group_id, done](const GroupDeletionPlan& plan, ErrorCode error) {
+      [&deps, group_id, done](const GroupDeletionPlan& plan, ErrorCode error) {
         if (error != ErrorCode::NONE) return done(error);
         if (plan.topics.empty()) return done(plan.error);
         remove_states(
-            broker.share_coordinator().persister(), group_id, to_state_requests(plan.topics),
-            [&broker, done](const StateRequests& results) { done(first_removal_error(results, *broker.image())); });
+            deps.share_coordinator.persister(), group_id, to_state_requests(plan.topics),
+            [&deps, done](const StateRequests& results) { done(first_removal_error(results, *deps.env.image())); });
       });
 }
 

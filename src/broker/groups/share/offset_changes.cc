@@ -7,10 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/broker.h"
 #include "broker/coordinator/runtime.h"
-#include "broker/groups/coordinator.h"
 #include "broker/groups/group_shard.h"
+#include "broker/groups/share/admin_dependencies.h"
 #include "broker/groups/share/admission.h"
 #include "broker/groups/share/decisions.h"
 #include "broker/groups/share/state_requests.h"
@@ -77,7 +76,7 @@ OffsetChangePlan<AlterResponse> begin_altering(GroupShard& shard, const Scope& s
 }
 
 // The response waits for this record. Without it, a heartbeat would initialize a new partition again.
-void finish_altering(Broker& broker, const std::string& group_id, OffsetChangePlan<AlterResponse> plan,
+void finish_altering(const AdminDependencies& deps, const std::string& group_id, OffsetChangePlan<AlterResponse> plan,
                      const StateRequests& results, const std::function<void(AlterResponse)>& done) {
   PartitionsByTopic altered;
   std::map<std::pair<Uuid, std::int32_t>, share_state::Status> failures;
@@ -98,10 +97,10 @@ void finish_altering(Broker& broker, const std::string& group_id, OffsetChangePl
     }
   }
   if (altered.empty()) return done(std::move(plan.response));
-  broker.groups().runtime().execute(
+  deps.groups.execute(
       group_id,
       [&](GroupShard& shard, Operation& operation) {
-        shard.share.state_tracker().finish_initializing({group_id, *broker.image(), operation}, std::move(altered));
+        shard.share.state_tracker().finish_initializing({group_id, *deps.env.image(), operation}, std::move(altered));
         return std::move(plan.response);
       },
       [done](AlterResponse response, ErrorCode error) {
@@ -149,7 +148,7 @@ OffsetChangePlan<DeleteResponse> begin_deleting(GroupShard& shard, const Scope& 
 }
 
 // The deleted topics come first in the response.
-void finish_deleting(Broker& broker, const std::string& group_id, OffsetChangePlan<DeleteResponse> plan,
+void finish_deleting(const AdminDependencies& deps, const std::string& group_id, OffsetChangePlan<DeleteResponse> plan,
                      const StateRequests& results, const std::function<void(DeleteResponse)>& done) {
   auto& responses = plan.response.responses;
   for (const StateRequest& result : results) {
@@ -164,14 +163,14 @@ void finish_deleting(Broker& broker, const std::string& group_id, OffsetChangePl
   for (const auto& [id, topic] : plan.topics) deleted.push_back({.topic_name = topic.topic_name, .topic_id = id});
   responses.insert(responses.begin(), deleted.begin(), deleted.end());
 
-  broker.groups().runtime().execute(
+  deps.groups.execute(
       group_id,
       [&](GroupShard& shard, Operation& operation) {
         const StatePartitions& before = shard.store.share_groups().find_or_blank(group_id).state_partitions();
         StatePartitions state = before;
         for (const auto& [id, topic] : plan.topics) state.deleting.erase(id);
         if (state != before)
-          shard.share.state_tracker().write({group_id, *broker.image(), operation}, std::move(state));
+          shard.share.state_tracker().write({group_id, *deps.env.image(), operation}, std::move(state));
         return std::move(plan.response);
       },
       [done](DeleteResponse response, ErrorCode error) {
@@ -181,37 +180,39 @@ void finish_deleting(Broker& broker, const std::string& group_id, OffsetChangePl
 
 // Runs the three steps. `send` is one of the functions of state_requests.h.
 template <class Request, class Response>
-void change_offsets(Broker& broker, const Request& request, auto begin, auto send, auto finish,
+void change_offsets(const AdminDependencies& deps, const Request& request, auto begin, auto send, auto finish,
                     const std::function<void(Response)>& done) {
   if (request.group_id.empty()) return done(failed_change<Response>(ErrorCode::INVALID_GROUP_ID));
-  broker.groups().runtime().execute(
+  deps.groups.execute(
       request.group_id,
       [&](GroupShard& shard, Operation& operation) {
-        return begin(shard, Scope{request.group_id, *broker.image(), operation}, request);
+        return begin(shard, Scope{request.group_id, *deps.env.image(), operation}, request);
       },
-      [&broker, group_id = request.group_id, send, finish, done](OffsetChangePlan<Response> plan, ErrorCode error) {
+      [&deps, group_id = request.group_id, send, finish, done](OffsetChangePlan<Response> plan, ErrorCode error) {
         if (error != ErrorCode::NONE) return done(failed_change<Response>(error));
         StateRequests requests = std::move(plan.requests);
-        send(broker.share_coordinator().persister(), group_id, std::move(requests),
-             [&broker, group_id, plan = std::move(plan), finish, done](const StateRequests& results) mutable {
-               finish(broker, group_id, std::move(plan), results, done);
+        send(deps.share_coordinator.persister(), group_id, std::move(requests),
+             [&deps, group_id, plan = std::move(plan), finish, done](const StateRequests& results) mutable {
+               finish(deps, group_id, std::move(plan), results, done);
              });
       });
 }
 
 }  // namespace
 
-void alter_offsets(Broker& broker, const AlterRequest& request, const std::function<void(AlterResponse)>& done) {
-  change_offsets(broker, request, begin_altering, initialize_states, finish_altering, done);
+void alter_offsets(const AdminDependencies& deps, const AlterRequest& request,
+                   const std::function<void(AlterResponse)>& done) {
+  change_offsets(deps, request, begin_altering, initialize_states, finish_altering, done);
 }
 
-void delete_offsets(Broker& broker, const DeleteRequest& request, const std::function<void(DeleteResponse)>& done) {
-  change_offsets(broker, request, begin_deleting, remove_states, finish_deleting, done);
+void delete_offsets(const AdminDependencies& deps, const DeleteRequest& request,
+                    const std::function<void(DeleteResponse)>& done) {
+  change_offsets(deps, request, begin_deleting, remove_states, finish_deleting, done);
 }
 
-void check_offset_deletion(Broker& broker, const DeleteRequest& request,
+void check_offset_deletion(const AdminDependencies& deps, const DeleteRequest& request,
                            const std::function<void(DeleteResponse)>& done) {
-  change_offsets(broker, request, check_deletable, remove_states, finish_deleting, done);
+  change_offsets(deps, request, check_deletable, remove_states, finish_deleting, done);
 }
 
 }  // namespace cordwood::broker::groups::share

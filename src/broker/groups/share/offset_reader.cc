@@ -8,12 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "broker/broker.h"
 #include "broker/coordinator/runtime.h"
 #include "broker/groups/committed_group.h"
-#include "broker/groups/coordinator.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/groups/group_shard.h"
+#include "broker/groups/share/admin_dependencies.h"
 #include "broker/groups/share/end_offsets.h"
 #include "broker/groups/share/state_requests.h"
 #include "broker/metadata/topic_name.h"
@@ -38,8 +37,9 @@ DescribedTopicOffsets topic_without_offsets(const std::string& name, Uuid id, co
   return topic;
 }
 
-ErrorCode list_initialized_partitions(Broker& broker, const metadata::Image& image, DescribedOffsets& described) {
-  return broker.groups().runtime().read(described.group_id, [&](const GroupShard& shard) {
+ErrorCode list_initialized_partitions(const AdminDependencies& deps, const metadata::Image& image,
+                                      DescribedOffsets& described) {
+  return deps.groups.read(described.group_id, [&](const GroupShard& shard) {
     const CommittedGroup committed(shard.store, described.group_id);
     if (committed.share() == nullptr) return;
     for (const auto& [id, topic] : committed.share()->state_partitions().initialized) {
@@ -97,7 +97,7 @@ void fill_partition(const StateRequest& summary, const EndOffset* end, Described
 }
 
 // `summaries` are in the order of for_each_known_partition().
-void add_offsets_and_lag(Broker& broker, DescribedOffsets described, StateRequests summaries,
+void add_offsets_and_lag(const AdminDependencies& deps, DescribedOffsets described, StateRequests summaries,
                          std::function<void(DescribedOffsets)> done) {
   std::set<TopicPartition> lagging;
   auto next = summaries.cbegin();
@@ -114,16 +114,17 @@ void add_offsets_and_lag(Broker& broker, DescribedOffsets described, StateReques
     });
     done(std::move(described));
   };
-  find_end_offsets(broker, lagging, std::move(finish));
+  find_end_offsets(deps, lagging, std::move(finish));
 }
 
 }  // namespace
 
-void describe_offsets(Broker& broker, const OffsetsQuery& query, std::function<void(DescribedOffsets)> done) {
-  const auto image = broker.image();
+void describe_offsets(const AdminDependencies& deps, const OffsetsQuery& query,
+                      std::function<void(DescribedOffsets)> done) {
+  const auto image = deps.env.image();
   DescribedOffsets described{.group_id = query.group_id};
   const ErrorCode error = query.topics ? list_requested_partitions(query, *image, described)
-                                       : list_initialized_partitions(broker, *image, described);
+                                       : list_initialized_partitions(deps, *image, described);
   if (error != ErrorCode::NONE) return done(undescribed_offsets(query.group_id, error));
 
   StateRequests requests;
@@ -132,13 +133,14 @@ void describe_offsets(Broker& broker, const OffsetsQuery& query, std::function<v
   });
   // Before the first use of share groups there is no state, and asking for it would create __share_group_state.
   // A directory into which groups were restored has their state already at level 0.
-  if (!is_enabled(broker, GroupFeature::share) && !image->topic(std::string(metadata::kShareGroupState))) {
+  if (!is_enabled(deps.env.config, *image, GroupFeature::share) &&
+      !image->topic(std::string(metadata::kShareGroupState))) {
     return done(std::move(described));
   }
   read_state_summaries(
-      broker.share_coordinator().persister(), query.group_id, std::move(requests),
-      [&broker, described = std::move(described), done = std::move(done)](StateRequests summaries) mutable {
-        add_offsets_and_lag(broker, std::move(described), std::move(summaries), std::move(done));
+      deps.share_coordinator.persister(), query.group_id, std::move(requests),
+      [&deps, described = std::move(described), done = std::move(done)](StateRequests summaries) mutable {
+        add_offsets_and_lag(deps, std::move(described), std::move(summaries), std::move(done));
       });
 }
 

@@ -4,6 +4,7 @@
 #include <thread>
 
 #include "broker/groups/consumer/consumer_group_testing.h"
+#include "broker/groups/coordinator.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/groups/share/admission.h"
 #include "broker/groups/share/descriptions.h"
@@ -74,9 +75,9 @@ TEST_F(ShareRequestsTest, OnlyAnAcceptedJoinEnablesTheFeature) {
   EXPECT_EQ(remove({"g", {{"t"}}}).error_code, ErrorCode::GROUP_ID_NOT_FOUND);
   EXPECT_EQ(heartbeat({"g", "a", 1}).error_message, "Share group g not found.");
   EXPECT_EQ(join({}).error_code, ErrorCode::INVALID_REQUEST);
-  EXPECT_FALSE(is_enabled(*broker, GroupFeature::share));
+  EXPECT_FALSE(broker->groups().features().is_enabled(GroupFeature::share));
   EXPECT_EQ(join().member_epoch, 2);
-  EXPECT_TRUE(is_enabled(*broker, GroupFeature::share));
+  EXPECT_TRUE(broker->groups().features().is_enabled(GroupFeature::share));
 }
 
 TEST_F(ShareRequestsTest, DescribesAGroupBeforeAndAfterARestart) {

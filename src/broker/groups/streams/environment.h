@@ -17,12 +17,15 @@ class Counter;
 
 namespace cordwood::broker {
 class Broker;
-}
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::groups::streams {
 
 struct Environment {
   // Registers the metrics of streams groups, so call it once per broker.
+  static Environment of(const ServiceEnvironment& env);
+  // For released programs (compat/).
   static Environment of(Broker& broker);
 
   const Config& config;

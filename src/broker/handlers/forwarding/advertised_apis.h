@@ -1,4 +1,4 @@
-// The APIs and versions that a cluster member lists in ApiVersions.
+// The APIs and versions that a broker lists in ApiVersions.
 #pragma once
 
 #include <vector>
@@ -9,7 +9,7 @@
 namespace cordwood::broker {
 
 // Sorted by key. An Envelope carries a request in the client's version, so a forwarded API has only the versions that
-// the controller has too.
-std::vector<protocol::ApiVersionsResponse::ApiKey> member_api_keys(const metadata::ControllerChannel& controller);
+// the controller has too. `controller` is null if nothing is forwarded.
+std::vector<protocol::ApiVersionsResponse::ApiKey> advertised_api_keys(const metadata::ControllerChannel* controller);
 
 }  // namespace cordwood::broker

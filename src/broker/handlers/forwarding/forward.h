@@ -8,8 +8,8 @@
 
 #include "broker/broker.h"
 #include "broker/exchange.h"
-#include "broker/handlers/forwarding/envelope.h"
 #include "broker/handlers/forwarding/error_responses.h"
+#include "broker/role/envelope.h"
 #include "broker/security/acl/topic_access.h"
 
 namespace cordwood::broker {

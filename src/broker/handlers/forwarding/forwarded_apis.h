@@ -10,7 +10,7 @@
 
 namespace cordwood::broker {
 
-// Returns the handler that a member uses in place of ApiEntry::handler, or null if the API is not forwarded.
+// Returns the handler that a member uses in place of handler_of(), or null if the API is not forwarded.
 Handler forwarding_handler(std::int16_t api_key);
 
 // A member checks the settings of brokers and changes its loggers itself, and forwards the other resources.

@@ -6,7 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/groups/coordinator.h"
+#include "broker/common/key_partition.h"
+#include "broker/metadata/topic_name.h"
 #include "record/record.h"
 #include "storage/producer/producer_state.h"
 #include "storage/segment/resuming_scan.h"
@@ -130,8 +131,9 @@ Result<std::int32_t> infer_coordinator_partition_count(io::FileSystem& fs,
   if (samples.empty()) return min_count;
 
   const auto keys_found_with = [&](std::int32_t count) {
-    return std::ranges::count_if(
-        samples, [&](const auto& sample) { return groups::partition_of(sample.first, count) == sample.second; });
+    return std::ranges::count_if(samples, [&](const auto& sample) {
+      return coordinator::partition_of_key(sample.first, count) == sample.second;
+    });
   };
   std::int32_t best = std::max(min_count, kDefaultCoordinatorPartitions);
   auto best_found = keys_found_with(best);

@@ -26,7 +26,7 @@ struct FetcherContext {
   PartitionTable& partitions;
   ReplicationQuota& quota;
   std::function<std::int64_t()> broker_epoch;
-  std::function<void(const storage::PartitionLog&, const Error&)> log_failed;  // see Broker::log_failed()
+  std::function<void(const storage::PartitionLog&, const Error&)> log_failed;  // see LogFailures::report()
   Executor& timers;                         // must stop before the fetchers are destroyed
   io::FileSystem* fs = nullptr;             // that of the logs; without it, a truncation saves nothing in damaged/
   ByteCount max_response_bytes{INT32_MAX};  // lowers replica.fetch.response.max.bytes to fit the memory budget

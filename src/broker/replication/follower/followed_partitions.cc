@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/security/node_errors.h"
+#include "broker/common/node_errors.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::broker {

@@ -9,7 +9,6 @@
 #include <utility>
 
 #include "base/resources/memory_budget.h"
-#include "broker/broker.h"
 #include "broker/dynamic_settings.h"
 #include "broker/replication/follower/replica_fetcher.h"
 
@@ -230,25 +229,6 @@ class ReplicaFetchers::Impl {
   bool has_logged_start_failure_ GUARDED_BY(mu_) = false;
   bool is_stopped_ GUARDED_BY(mu_) = false;
 };
-
-Result<std::unique_ptr<ReplicaFetchers>> ReplicaFetchers::start(Broker& broker) {
-  // Each fetcher holds one response at a time, and each leader has its own fetchers.
-  const std::int64_t per_leader = broker.memory().responses().value / 2;
-  const std::int64_t per_fetcher = per_leader / std::max<std::int64_t>(broker.config().num_replica_fetchers, 1);
-  return std::make_unique<ReplicaFetchers>(FetcherContext{
-      .config = broker.config(),
-      .clock = broker.clock(),
-      .logger = broker.logger(),
-      .network = broker.network(),
-      .logs = broker.logs(),
-      .partitions = broker.partitions(),
-      .quota = broker.replication_quotas().follower(),
-      .broker_epoch = [&broker] { return broker.broker_epoch(); },
-      .log_failed = [&broker](const storage::PartitionLog& log, const Error& why) { broker.log_failed(log, why); },
-      .timers = broker.control_loop(),
-      .fs = broker.environment().fs,
-      .max_response_bytes = {std::max<std::int64_t>(per_fetcher, 1 * MiB)}});
-}
 
 ReplicaFetchers::ReplicaFetchers(FetcherContext context) : impl_(std::make_unique<Impl>(std::move(context))) {}
 

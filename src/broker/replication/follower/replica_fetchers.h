@@ -20,11 +20,10 @@ struct FetcherContext;
 
 class ReplicaFetchers {
  public:
-  // The broker's network, logs, partitions and replication quotas must exist, and must outlive stop(). Nothing is
-  // fetched before the first image.
-  static Result<std::unique_ptr<ReplicaFetchers>> start(Broker& broker);
-  // The same without a broker.
+  // Nothing is fetched before the first image.
   explicit ReplicaFetchers(FetcherContext context);
+  // For released programs (compat/).
+  static Result<std::unique_ptr<ReplicaFetchers>> start(Broker& broker);
   ~ReplicaFetchers();  // calls stop()
   ReplicaFetchers(const ReplicaFetchers&) = delete;
   ReplicaFetchers& operator=(const ReplicaFetchers&) = delete;

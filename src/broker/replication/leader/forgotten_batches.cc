@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <array>
 #include <cstdint>
-#include <string>
 #include <vector>
 
 namespace cordwood::broker {
@@ -72,15 +71,6 @@ bool sequence_precedes(std::int32_t earlier, std::int32_t later) {
 }
 
 }  // namespace
-
-bool all_replicas_find_forgotten_batches(const metadata::Image& image, const TopicPartition& partition) {
-  static const std::string kFeature(kBatchSearchFeature);
-  const metadata::PartitionState* state = image.partition(partition);
-  return state != nullptr && std::ranges::all_of(state->replicas, [&image](NodeId replica) {
-           const auto registration = image.brokers.find(replica);
-           return registration != image.brokers.end() && registration->second.features.contains(kFeature);
-         });
-}
 
 Result<std::optional<storage::CachedBatch>> find_forgotten_batch(const storage::PartitionLog& log,
                                                                  const record::BatchHeader& retry) {

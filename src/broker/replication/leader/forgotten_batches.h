@@ -9,22 +9,14 @@
 #pragma once
 
 #include <optional>
-#include <string_view>
 
 #include "base/result.h"
 #include "broker/metadata/image.h"
+#include "broker/role/batch_search.h"
 #include "record/batch.h"
 #include "storage/log/partition_log.h"
 
 namespace cordwood::broker {
-
-// A member registers this feature with the levels 0 to 1. It is never finalized. Kafka's controller stores features
-// that it does not know, and replaces them when another process registers with the same node id.
-inline constexpr std::string_view kBatchSearchFeature = "cordwood.batch.search.version";
-
-// Whether every replica of the partition has registered kBatchSearchFeature, including those that are out of sync or
-// being added. False if the partition or a registration is unknown.
-bool all_replicas_find_forgotten_batches(const metadata::Image& image, const TopicPartition& partition);
 
 // Returns the batch that `retry` repeats, if it is one of its producer's last five and precedes those that the log
 // remembers. It reads batch headers backwards from there, up to a limit, and may wait for the disk. Errors: those of

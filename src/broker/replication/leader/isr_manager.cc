@@ -13,10 +13,12 @@
 
 #include "base/io_pool.h"
 #include "base/mutex.h"
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 #include "broker/metadata/controller_channel.h"
 #include "broker/replication/leader/replica_tracker.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/partition_table.h"
+#include "broker/role/cluster_role.h"
 #include "protocol/messages/alter_partition.h"
 
 namespace cordwood::broker {
@@ -83,10 +85,11 @@ std::string isr_text(const IsrProposal& proposal) {
 
 class IsrManager::State : public std::enable_shared_from_this<State> {
  public:
-  explicit State(Broker& broker) : broker_(broker) {}
+  State(const ServiceEnvironment& env, const ClusterRole& role, const PartitionTable& partitions)
+      : env_(env), role_(role), partitions_(partitions) {}
 
   void schedule_lag_check() {
-    const DurationMs interval{std::max<std::int64_t>(1, broker_.config().replica_lag_time_max_ms.value / 2)};
+    const DurationMs interval{std::max<std::int64_t>(1, env_.config.replica_lag_time_max_ms.value / 2)};
     run_after(interval, &State::check_lag);
   }
 
@@ -97,7 +100,7 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
     };
     // The configs hold min.insync.replicas.
     if (!before || before->brokers != image->brokers || before->configs != image->configs) {
-      for (const auto& partition : broker_.partitions().all()) {
+      for (const auto& partition : partitions_.all()) {
         review(partition);
         partition->wake({.low_watermark = true});
       }
@@ -106,8 +109,8 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
     for (const auto& [id, topic] : image->topics_by_id) {
       if (before->topic(id) == topic) continue;
       for (const auto& [index, state] : topic->partitions) {
-        if (state.leader != broker_.config().node_id) continue;
-        if (const auto partition = broker_.partitions().find(id, index)) review(partition);
+        if (state.leader != env_.config.node_id) continue;
+        if (const auto partition = partitions_.find(id, index)) review(partition);
       }
     }
   }
@@ -127,17 +130,17 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
   void update(const std::shared_ptr<Partition>& partition, MonotonicNs now, const Step& step) {
     bool has_proposed = false;
     const auto run = [&](ReplicaTracker& replicas, const LeaderLog& log) {
-      replicas.set_time(now, to_ns(broker_.config().replica_lag_time_max_ms));
+      replicas.set_time(now, to_ns(env_.config.replica_lag_time_max_ms));
       has_proposed = step(replicas, log);
     };
     if (partition->update_replicas(std::cref(run)) && !partition->try_publish_high_watermark()) {
-      broker_.io_pool().post(partition->write_lane(), [partition] { partition->publish_high_watermark(); });
+      env_.io_pool.post(partition->write_lane(), [partition] { partition->publish_high_watermark(); });
     }
     if (has_proposed) enqueue(partition);
   }
   template <class Step>
   void update(const std::shared_ptr<Partition>& partition, const Step& step) {
-    update(partition, broker_.clock().monotonic(), step);
+    update(partition, env_.clock.monotonic(), step);
   }
 
   void run_after(DurationMs delay, void (State::*function)()) {
@@ -145,13 +148,13 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
       const auto self = weak.lock();
       if (self && !self->is_stopped_) (*self.*function)();
     };
-    if (delay.value == 0) return broker_.control_loop().post(std::move(task));
-    broker_.control_loop().schedule(broker_.clock().monotonic() + to_ns(delay), std::move(task));
+    if (delay.value == 0) return role_.control_loop()->post(std::move(task));
+    role_.control_loop()->schedule(env_.clock.monotonic() + to_ns(delay), std::move(task));
   }
 
   void check_lag() {
-    const std::shared_ptr<const metadata::Image> image = broker_.image();
-    for (const auto& partition : broker_.partitions().all()) {
+    const std::shared_ptr<const metadata::Image> image = env_.image();
+    for (const auto& partition : partitions_.all()) {
       update(partition, [&](auto& replicas, const auto& log) {
         return replicas.update_eligibility(*image, log) || replicas.remove_lagging_followers(log);
       });
@@ -184,10 +187,10 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
       });
     }
     if (sent.empty()) return run_after(DurationMs{0}, &State::send_queued);
-    AlterPartitionRequest request = make_alter_partition(sent, broker_.config().node_id, broker_.broker_epoch());
+    AlterPartitionRequest request = make_alter_partition(sent, env_.config.node_id, role_.broker_epoch());
     metadata::call_controller<AlterPartitionResponse>(
-        broker_.controller_channel(), metadata::ControllerLane::alter_partition, std::move(request),
-        broker_.config().request_timeout_ms,
+        *role_.controller_channel(), metadata::ControllerLane::alter_partition, std::move(request),
+        env_.config.request_timeout_ms,
         [weak = weak_from_this(),
          sent = std::move(sent)](const Result<protocol::Reply<AlterPartitionResponse>>& reply) {
           const auto self = weak.lock();
@@ -225,22 +228,24 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
     // NEW_LEADER_ELECTED means that the change has completed a reassignment that moves the leader.
     if (response.error == ErrorCode::NONE || response.error == ErrorCode::NEW_LEADER_ELECTED) {
       ++(sent.proposal.is_expansion ? expands_ : shrinks_);
-      broker_.logger().info(
+      env_.logger.info(
           "{}: the ISR {} to {}{}", name, sent.proposal.is_expansion ? "expanded" : "shrank", isr_text(sent.proposal),
           sent.proposal.is_expansion ? "" : " because a follower lagged for longer than replica.lag.time.max.ms");
     } else if (resolution != ReplicaTracker::Resolution::obsolete) {
       ++failed_updates_;
-      broker_.logger().info("{}: the controller rejected the ISR {} with {}", name, isr_text(sent.proposal),
-                            protocol::name_of(response.error));
+      env_.logger.info("{}: the controller rejected the ISR {} with {}", name, isr_text(sent.proposal),
+                       protocol::name_of(response.error));
     }
   }
 
   void report_failure(const std::string& cause) {
     if (std::exchange(last_failure_, cause) == cause) return;
-    broker_.logger().warn("cannot send ISR changes to the controller; retrying: {}", cause);
+    env_.logger.warn("cannot send ISR changes to the controller; retrying: {}", cause);
   }
 
-  Broker& broker_;
+  const ServiceEnvironment& env_;
+  const ClusterRole& role_;
+  const PartitionTable& partitions_;
   std::shared_ptr<const metadata::Image> last_image_;  // used by the metadata thread only
   std::string last_failure_;                           // used by the control loop only
   std::atomic<bool> is_stopped_ = false;
@@ -253,7 +258,8 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
   bool is_sending_ GUARDED_BY(mu_) = false;  // a request is in flight, or send_queued() is scheduled
 };
 
-IsrManager::IsrManager(Broker& broker) : state_(std::make_shared<State>(broker)) {}
+IsrManager::IsrManager(const ServiceEnvironment& env, const ClusterRole& role, const PartitionTable& partitions)
+    : state_(std::make_shared<State>(env, role, partitions)) {}
 
 IsrManager::~IsrManager() {
   stop();

@@ -15,13 +15,17 @@
 namespace cordwood::broker {
 
 class Broker;
+class ClusterRole;
+class PartitionTable;
+struct ServiceEnvironment;
 class Partition;
 struct FollowerFetch;
 
 class IsrManager {
  public:
-  // Does not use the broker before start(), on_image() or record_fetch(). They need its control loop and its
-  // controller channel. Stop the control loop before this object is destroyed.
+  // `role` must have a control loop and a controller channel. Stop that loop before this object is destroyed.
+  IsrManager(const ServiceEnvironment& env, const ClusterRole& role, const PartitionTable& partitions);
+  // For released programs (compat/).
   explicit IsrManager(Broker& broker);
   ~IsrManager();
   IsrManager(const IsrManager&) = delete;

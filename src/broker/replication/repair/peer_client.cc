@@ -8,8 +8,8 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/common/node_errors.h"
 #include "broker/replication/repair/repair_rules.h"
-#include "broker/security/node_errors.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/list_offsets.h"
 

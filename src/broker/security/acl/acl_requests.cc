@@ -11,8 +11,8 @@
 #include <tuple>
 #include <utility>
 
+#include "broker/api/request_limits.h"
 #include "broker/authorizer.h"
-#include "broker/handlers/request_limits.h"
 #include "broker/metadata/features.h"
 #include "broker/security/acl/acl_host.h"
 #include "protocol/acl_types.h"

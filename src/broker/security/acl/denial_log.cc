@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/text/log_escape.h"
-#include "broker/handlers/api_table.h"
+#include "broker/api/served_apis.h"
 
 namespace cordwood::broker {
 namespace {
@@ -48,7 +48,7 @@ void DenialLog::add(const Denial& denial) {
   }
   if (!admission.is_logged) return;
   const std::optional<IpNetwork> address = IpNetwork::of_address(query.host);
-  const ApiEntry* api = find_member_api(denial.api_key);
+  const ApiEntry* api = find_api(denial.api_key);
   logger_.info(
       "Principal = {} is Denied operation = {} from host = {} on resource = {}:LITERAL:{} for request = {} with "
       "resourceRefCount = 1 based on rule {}",

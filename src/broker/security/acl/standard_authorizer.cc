@@ -11,6 +11,7 @@
 #include "base/text/log_escape.h"
 #include "base/text/strings.h"
 #include "broker/config.h"
+#include "broker/configs/cluster_settings.h"
 #include "broker/metadata/image.h"
 #include "broker/security/acl/acl_index.h"
 #include "broker/security/acl/denial_log.h"
@@ -125,7 +126,8 @@ Result<std::shared_ptr<StandardAuthorizer>> StandardAuthorizer::open(const Confi
     logger.warn("{} has principals that are separated by a comma, so they count as one name. Use semicolons",
                 setting_with_origin(config, "super.users"));
   }
-  if (!config.is_cluster_member) settings.super_users.emplace(kInspectorPrincipal);
+  // Other nodes would not know this principal, so the inspector of a member logs in as the broker does.
+  if (!configs::connects_to_other_nodes(config)) settings.super_users.emplace(kInspectorPrincipal);
   return std::make_shared<StandardAuthorizer>(std::move(settings), clock, logger, registry);
 }
 

@@ -9,7 +9,7 @@
 
 #include "base/log.h"
 #include "base/metrics/registry.h"
-#include "broker/handlers/api_table.h"
+#include "broker/api/served_apis.h"
 #include "broker/security/authentication/login_monitor.h"
 #include "broker/simulation/owned_frame.h"
 #include "io/memory_file_system.h"
@@ -123,7 +123,7 @@ class AuthenticatorTest : public ::testing::Test {
 };
 
 TEST_F(AuthenticatorTest, NoApiIsAdmittedInAnyStateBeforeTheLogin) {
-  for (const ApiEntry& api : member_api_table()) {
+  for (const ApiEntry& api : api_table()) {
     for (const std::int16_t version : {api.min_version, api.max_version, std::int16_t{99}}) {
       for (int steps = 0; steps < 4; ++steps) {
         connect();

@@ -7,8 +7,8 @@
 
 #include "base/text/strings.h"
 #include "base/text/text_encoding.h"
-#include "broker/handlers/api_table.h"
-#include "broker/handlers/rejection.h"
+#include "broker/api/generic_error.h"
+#include "broker/api/served_apis.h"
 #include "broker/metadata/controller/node_descriptions.h"
 #include "protocol/header.h"
 #include "protocol/messages/api_versions.h"
@@ -23,7 +23,7 @@ constexpr const char* kAlreadyLogged = "";
 
 // Returns null unless the broker serves this API in this version.
 const ApiEntry* find_served_api(const Exchange& exchange) {
-  const ApiEntry* api = find_member_api(exchange.api_key());
+  const ApiEntry* api = find_api(exchange.api_key());
   const bool is_served =
       api != nullptr && exchange.version() >= api->min_version && exchange.version() <= api->max_version;
   return is_served ? api : nullptr;

@@ -26,9 +26,9 @@
 
 #include "base/clock.h"
 #include "base/types.h"
+#include "broker/api/throttle.h"
 #include "broker/config.h"
 #include "broker/metadata/image.h"
-#include "broker/pipeline/throttle.h"
 
 namespace cordwood::metrics {
 class Registry;

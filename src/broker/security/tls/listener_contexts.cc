@@ -9,8 +9,9 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text/log_escape.h"
+#include "broker/configs/cluster_settings.h"
 #include "broker/configs/security/dynamic_placeholders.h"
-#include "broker/security/listener_settings.h"
+#include "broker/configs/security/listener_settings.h"
 #include "broker/security/tls/reload_checks.h"
 #include "security/tls/stores/store_loader.h"
 
@@ -55,7 +56,7 @@ std::vector<TlsListener> tls_listeners_of(const Config& config) {
   for (const ListenerAddress& address : config.listeners) {
     add(address, true, address.name == config.inter_broker_listener_name);
   }
-  if (config.is_cluster_member) add(config.controller_listener, false, false);
+  if (configs::connects_to_other_nodes(config)) add(config.controller_listener, false, false);
   return listeners;
 }
 
@@ -93,7 +94,8 @@ Result<ListenerContexts> ListenerContextBuilder::build(const TlsListener& listen
   }
   contexts.server = TRY(TlsContext::for_server(settings, environment));
   // A single node never connects to itself, so it does not pay for reading the system's CA bundle.
-  if (listener.is_inter_broker && (config_.is_cluster_member || contexts.certificates().has_trust_store)) {
+  if (listener.is_inter_broker &&
+      (configs::connects_to_other_nodes(config_) || contexts.certificates().has_trust_store)) {
     contexts.client = TRY(contexts.server->as_client(settings, environment));
   }
   return contexts;
@@ -102,7 +104,8 @@ Result<ListenerContexts> ListenerContextBuilder::build(const TlsListener& listen
 Result<ListenerContexts> ListenerContextBuilder::build_first(const TlsListener& listener, const BrokerConfigs& configs,
                                                              Logger& logger) const {
   ListenerContexts contexts = TRY(build(listener, configs, logger));
-  if (listener.is_inter_broker && config_.is_cluster_member) TRY(check_inter_broker(listener, contexts, contexts));
+  if (listener.is_inter_broker && configs::connects_to_other_nodes(config_))
+    TRY(check_inter_broker(listener, contexts, contexts));
   return contexts;
 }
 
@@ -154,7 +157,7 @@ Result<ListenerContexts> ListenerContextBuilder::build_replacement(const TlsList
   if (check_inter_broker(listener, before, before)) {
     TRY(check_inter_broker(listener, before, after));
     TRY(check_inter_broker(listener, after, before));
-  } else if (config_.is_cluster_member) {
+  } else if (configs::connects_to_other_nodes(config_)) {
     TRY(check_inter_broker(listener, after, after));
   }
   return after;

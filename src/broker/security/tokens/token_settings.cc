@@ -1,7 +1,7 @@
 #include "broker/security/tokens/token_settings.h"
 
 #include "base/sha2.h"
-#include "broker/security/listener_settings.h"
+#include "broker/configs/security/listener_settings.h"
 
 namespace cordwood::broker {
 

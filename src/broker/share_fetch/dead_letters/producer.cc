@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "broker/broker.h"
 #include "broker/coordinator/remote/broker_channel.h"
+#include "broker/share_fetch/dependencies.h"
 #include "broker/share_state/coordinator.h"
 #include "broker/storage_errors.h"
 #include "protocol/messages/produce.h"
@@ -31,15 +31,15 @@ record::ValidationRules dead_letter_validation_rules(const Partition& partition,
 
 }  // namespace
 
-DeadLetterProducer::DeadLetterProducer(Broker& broker) : broker_(broker), waits_(broker.timers()) {}
+DeadLetterProducer::DeadLetterProducer(const Dependencies& deps) : deps_(deps), waits_(deps.env.timers) {}
 
 void DeadLetterProducer::produce(const DeadLetterTarget& target, ByteVector batch, Done done) {
   using protocol::ErrorCode;
   if (!target.leader) return done({ErrorCode::LEADER_NOT_AVAILABLE, {}});
-  if (broker_.is_cluster_member() && *target.leader != broker_.config().node_id) {
+  if (deps_.role.is_remote(*target.leader)) {
     return send(target, std::move(batch), std::move(done));
   }
-  const std::shared_ptr<Partition> partition = broker_.partitions().find(target.name);
+  const std::shared_ptr<Partition> partition = deps_.partitions.find(target.name);
   if (!partition || partition->topic_id() != target.topic_id) return done({ErrorCode::NOT_LEADER_OR_FOLLOWER, {}});
   append(partition, std::move(batch), std::move(done));
 }
@@ -50,19 +50,19 @@ void DeadLetterProducer::append(const std::shared_ptr<Partition>& partition, Byt
   const storage::LogConfig config = partition->log()->config();
   if (!partition->has_enough_replicas(config.min_insync_replicas)) return done({ErrorCode::NOT_ENOUGH_REPLICAS, {}});
   const record::ValidatedBatch validated =
-      record::validate_produce(batch, dead_letter_validation_rules(*partition, config, broker_.clock().now()));
+      record::validate_produce(batch, dead_letter_validation_rules(*partition, config, deps_.env.clock.now()));
   if (validated.fault != record::ProduceFault::none) return done({error_code_of(validated.fault), validated.message});
 
   const Partition::Appended appended = partition->append(validated.batch, storage::AppendOrigin::client);
   if (appended.code != ErrorCode::NONE) {
     if (appended.code == ErrorCode::KAFKA_STORAGE_ERROR && appended.error) {
-      broker_.log_failed(*partition->log(), *appended.error);
+      deps_.failures.report(*partition->log(), *appended.error);
     }
     return done({appended.code, {}});
   }
   const Offset end = next(appended.last_offset);
   if (const auto outcome = partition->replication_outcome(appended.leader_epoch, end)) return done({*outcome, {}});
-  waits_.wait(partition, appended.leader_epoch, end, broker_.clock().monotonic() + to_ns(kDeadLetterProduceTimeout),
+  waits_.wait(partition, appended.leader_epoch, end, deps_.env.clock.monotonic() + to_ns(kDeadLetterProduceTimeout),
               [done = std::move(done)](ErrorCode error) { done({error, {}}); });
 }
 
@@ -76,7 +76,7 @@ void DeadLetterProducer::send(const DeadLetterTarget& target, ByteVector batch, 
       {.name = target.name.topic,
        .topic_id = *target.topic_id,
        .partition_data = {{.index = target.name.partition.value, .records = protocol::Records{.bytes = *bytes}}}});
-  broker_.share_coordinator().other_brokers().call<ProduceResponse>(
+  deps_.share_coordinator.other_brokers().call<ProduceResponse>(
       *target.leader, std::move(request), {ProduceRequest::kMinVersion, ProduceRequest::kMaxVersion},
       [bytes, done = std::move(done)](Result<protocol::Reply<ProduceResponse>> reply) {
         if (!reply) return done({ErrorCode::NETWORK_EXCEPTION, reply.error().message()});

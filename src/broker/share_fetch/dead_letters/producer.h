@@ -12,10 +12,14 @@
 
 namespace cordwood::broker::share_fetch {
 
+struct Dependencies;
+
 class DeadLetterProducer {
  public:
   using Done = std::function<void(const Status&)>;
 
+  explicit DeadLetterProducer(const Dependencies& deps);
+  // For released programs (compat/).
   explicit DeadLetterProducer(Broker& broker);
 
   // The target's topic must exist. This may wait for the disk. `done` runs on any thread and must not block.
@@ -28,7 +32,7 @@ class DeadLetterProducer {
   void append(const std::shared_ptr<Partition>& partition, ByteVector batch, Done done);
   void send(const DeadLetterTarget& target, ByteVector batch, Done done);
 
-  Broker& broker_;
+  const Dependencies& deps_;
   HighWatermarkWaits waits_;
 };
 

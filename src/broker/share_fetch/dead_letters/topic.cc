@@ -2,12 +2,10 @@
 
 #include <utility>
 
-#include "broker/broker.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/groups/share_group_settings.h"
 #include "broker/configs/topic_config_keys.h"
-#include "broker/metadata/controller_channel.h"
-#include "broker/topic_creation.h"
+#include "broker/role/cluster_role.h"
 
 namespace cordwood::broker::share_fetch {
 namespace {
@@ -57,36 +55,17 @@ Result<DeadLetterTarget> find_dead_letter_target(const Config& config, const met
   return target;
 }
 
-void create_dead_letter_topic(Broker& broker, const std::string& name, std::function<void(const Status&)> done) {
-  using protocol::CreateTopicsResponse;
-  using protocol::ErrorCode;
-  protocol::CreateTopicsRequest request;
-  request.timeout_ms = static_cast<std::int32_t>(kDeadLetterCreationTimeout.value);
-  request.topics.push_back({.name = name,
-                            .num_partitions = -1,
-                            .replication_factor = -1,
-                            .configs = {{kDeadLetterEnableKey, "true"}, {"message.timestamp.type", "CreateTime"}}});
-
-  if (broker.is_cluster_member()) {
-    return metadata::call_controller<CreateTopicsResponse>(
-        broker.controller_channel(), metadata::ControllerLane::forwarding, std::move(request),
-        kDeadLetterCreationTimeout, [done = std::move(done)](Result<protocol::Reply<CreateTopicsResponse>> reply) {
-          if (!reply) return done({ErrorCode::REQUEST_TIMED_OUT, reply.error().message()});
-          if (reply->message.topics.empty()) return done({ErrorCode::UNKNOWN_SERVER_ERROR, "the response is empty"});
-          done({reply->message.topics.front().error_code, reply->message.topics.front().error_message});
-        });
-  }
-  broker.controller().submit(
-      [&broker, topics = std::move(request.topics), done = std::move(done)](const metadata::Image& image) {
-        metadata::CreateTopicsDecision created = metadata::decide_create_topics(image, topics, topic_rules(broker));
-        const metadata::Refusal& refusal = created.topics.front().refusal;
-        metadata::Controller::Decision decision;
-        decision.records = std::move(created.records);
-        decision.done = [done, status = Status{refusal.code, refusal.message}](const auto& outcome) {
-          done(outcome ? status : Status{ErrorCode::KAFKA_STORAGE_ERROR, outcome.error().message()});
-        };
-        return decision;
-      });
+void create_dead_letter_topic(ClusterRole& role, const std::string& name, std::function<void(const Status&)> done) {
+  const protocol::CreateTopicsRequest::Topic topic{
+      .name = name,
+      .num_partitions = -1,
+      .replication_factor = -1,
+      .configs = {{kDeadLetterEnableKey, "true"}, {"message.timestamp.type", "CreateTime"}}};
+  role.create_topics({topic}, {}, kDeadLetterCreationTimeout, [done = std::move(done)](const TopicErrors& errors) {
+    if (errors.empty()) return done({});
+    const metadata::Refusal& error = errors.begin()->second;
+    done({error.code, error.message});
+  });
 }
 
 }  // namespace cordwood::broker::share_fetch

@@ -5,10 +5,11 @@
 
 #include "base/io_pool.h"
 #include "base/metrics/registry.h"
-#include "broker/broker.h"
+#include "broker/configs/topic_configs.h"
 #include "broker/share_fetch/dead_letters/batch.h"
 #include "broker/share_fetch/dead_letters/producer.h"
 #include "broker/share_fetch/dead_letters/topic.h"
+#include "broker/share_fetch/dependencies.h"
 
 namespace cordwood::broker::share_fetch {
 namespace {
@@ -47,21 +48,20 @@ struct DeadLetterWriter::Queue : std::enable_shared_from_this<Queue> {
   bool has_created_topic = false;
 };
 
-DeadLetterWriter::DeadLetterWriter(Broker& broker)
-    : broker_(broker),
-      producer_(std::make_unique<DeadLetterProducer>(broker)),
-      written_records_(
-          broker.metrics_registry().add_counter({"kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total",
-                                                 "Records written to dead-letter topics.",
-                                                 {}})),
-      produce_requests_(broker.metrics_registry().add_counter(
-          {"kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total",
-           "Attempts to write a batch to a dead-letter topic.",
-           {}})),
-      failed_produce_requests_(broker.metrics_registry().add_counter(
-          {"kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total",
-           "Writes to dead-letter topics that were given up.",
-           {}})) {}
+DeadLetterWriter::DeadLetterWriter(const Dependencies& deps)
+    : deps_(deps),
+      producer_(std::make_unique<DeadLetterProducer>(deps)),
+      written_records_(deps.env.metrics.add_counter({"kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total",
+                                                     "Records written to dead-letter topics.",
+                                                     {}})),
+      produce_requests_(
+          deps.env.metrics.add_counter({"kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total",
+                                        "Attempts to write a batch to a dead-letter topic.",
+                                        {}})),
+      failed_produce_requests_(
+          deps.env.metrics.add_counter({"kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total",
+                                        "Writes to dead-letter topics that were given up.",
+                                        {}})) {}
 
 DeadLetterWriter::~DeadLetterWriter() = default;
 
@@ -100,7 +100,7 @@ std::function<void(const Status&)> DeadLetterWriter::resume(Queue& queue, Step s
     const auto self = weak_self.lock();
     const auto lane = weak_queue.lock();
     if (!self || !lane) return;
-    self->broker_.io_pool().post(lane.get(), [self, weak_queue, step, status] {
+    self->deps_.env.io_pool.post(lane.get(), [self, weak_queue, step, status] {
       if (const auto live = weak_queue.lock()) ((*self).*step)(*live, status);
     });
   };
@@ -123,20 +123,23 @@ void DeadLetterWriter::send_batch(Queue& queue, const Status& /*unused*/) {
     if (!take_letters(queue)) return;
   }
   const std::deque<DeadLetters>& letters = queue.current.letters;
-  const auto target = find_dead_letter_target(broker_.config(), *broker_.image(), queue.key.group, queue.key.partition);
+  const auto target =
+      find_dead_letter_target(deps_.env.config, *deps_.env.image(), queue.key.group, queue.key.partition);
   if (!target) return give_up(queue, count_dead_letters(letters), target.error().what);
   if (!target->topic_id) {
     if (std::exchange(queue.has_created_topic, false)) return retry(queue, "the new topic has not reached this broker");
-    return create_dead_letter_topic(broker_, target->name.topic, resume(queue, &DeadLetterWriter::on_topic_created));
+    return create_dead_letter_topic(deps_.role, target->name.topic, resume(queue, &DeadLetterWriter::on_topic_created));
   }
 
   const Partition& source = *queue.current.source;
-  DeadLetterBatch batch =
-      build_dead_letter_batch(letters, {.group_id = queue.key.group,
-                                        .source = source.name(),
-                                        .originals = target->copies_records ? source.log().get() : nullptr,
-                                        .max_message_bytes = broker_.log_config(target->name.topic).max_message_bytes,
-                                        .now = broker_.clock().now()});
+  DeadLetterBatch batch = build_dead_letter_batch(
+      letters,
+      {.group_id = queue.key.group,
+       .source = source.name(),
+       .originals = target->copies_records ? source.log().get() : nullptr,
+       .max_message_bytes =
+           configs::make_log_config(deps_.env.config, *deps_.env.image(), target->name.topic).max_message_bytes,
+       .now = deps_.env.clock.now()});
   queue.batch_count = batch.count;
   produce_requests_.add(0);
   producer_->produce(*target, std::move(batch.bytes), resume(queue, &DeadLetterWriter::on_batch_sent));
@@ -166,7 +169,7 @@ void DeadLetterWriter::retry(Queue& queue, const std::string& reason) {
     return give_up(queue, count_dead_letters(queue.current.letters), reason);
   }
   const DurationMs backoff{kFirstDeadLetterBackoff.value << (queue.failed_attempts - 1)};
-  broker_.timers().schedule(broker_.clock().monotonic() + to_ns(backoff),
+  deps_.env.timers.schedule(deps_.env.clock.monotonic() + to_ns(backoff),
                             [next_step = resume(queue, &DeadLetterWriter::send_batch)] { next_step({}); });
 }
 
@@ -174,7 +177,7 @@ void DeadLetterWriter::retry(Queue& queue, const std::string& reason) {
 void DeadLetterWriter::give_up(Queue& queue, std::int64_t count, const std::string& reason) {
   failed_produce_requests_.add(0);
   // A wrong setting fails every rejection, so the log gets one line per interval.
-  const MonotonicNs now = broker_.clock().monotonic();
+  const MonotonicNs now = deps_.env.clock.monotonic();
   std::optional<std::int64_t> earlier_losses;
   {
     const MutexLock lock(mu_);
@@ -186,7 +189,7 @@ void DeadLetterWriter::give_up(Queue& queue, std::int64_t count, const std::stri
     }
   }
   if (earlier_losses) {
-    broker_.logger().error(
+    deps_.env.logger.error(
         "Share group {} archives {} records of {} from offset {} without writing them to its dead-letter topic: {}.{}",
         queue.key.group, count, queue.current.source->name().to_string(), queue.current.letters.front().first_offset,
         reason,

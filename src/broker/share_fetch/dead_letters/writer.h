@@ -27,10 +27,13 @@ class Partition;
 
 namespace cordwood::broker::share_fetch {
 
+struct Dependencies;
 class DeadLetterProducer;
 
 class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
  public:
+  explicit DeadLetterWriter(const Dependencies& deps);
+  // For released programs (compat/).
   explicit DeadLetterWriter(Broker& broker);
   ~DeadLetterWriter();
 
@@ -55,7 +58,7 @@ class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
   void retry(Queue& queue, const std::string& reason);
   void give_up(Queue& queue, std::int64_t count, const std::string& reason);
 
-  Broker& broker_;
+  const Dependencies& deps_;
   const std::unique_ptr<DeadLetterProducer> producer_;
   metrics::Counter& written_records_;
   metrics::Counter& produce_requests_;

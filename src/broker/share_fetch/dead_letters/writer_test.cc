@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "broker/broker_testing.h"
+#include "broker/share_fetch/manager.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "record/record.h"
 
@@ -66,7 +67,8 @@ class DeadLetterWriterTest : public testing::Test {
   }
 
   TestBroker broker_;
-  std::shared_ptr<DeadLetterWriter> writer_ = std::make_shared<DeadLetterWriter>(*broker_);
+  std::shared_ptr<DeadLetterWriter> writer_ =
+      std::make_shared<DeadLetterWriter>(broker_->share_partitions().dependencies());
 };
 
 TEST_F(DeadLetterWriterTest, WritesOneRecordPerOffsetToTheMatchingPartition) {

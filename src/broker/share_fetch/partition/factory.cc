@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "base/io_pool.h"
-#include "broker/broker.h"
 #include "broker/share_fetch/dead_letters/writer.h"
+#include "broker/share_fetch/dependencies.h"
 #include "broker/share_state/coordinator.h"
 #include "broker/storage_errors.h"
 
@@ -18,8 +18,8 @@ constexpr std::int16_t kDeadLetterShareVersion = 2;
 // Resolves share.auto.offset.reset with the rules of ListOffsets under read_uncommitted.
 class StartOffsetFinder {
  public:
-  StartOffsetFinder(Broker& broker, std::shared_ptr<Partition> partition, std::int32_t leader_epoch)
-      : broker_(&broker), partition_(std::move(partition)), leader_epoch_(leader_epoch) {}
+  StartOffsetFinder(const Dependencies& deps, std::shared_ptr<Partition> partition, std::int32_t leader_epoch)
+      : deps_(&deps), partition_(std::move(partition)), leader_epoch_(leader_epoch) {}
 
   void operator()(const configs::ShareOffsetReset& reset, const SharePartition::OffsetFound& found) const {
     using Kind = configs::ShareOffsetReset::Kind;
@@ -29,8 +29,8 @@ class StartOffsetFinder {
       const Status status = check_high_watermark();
       return found(status, partition_->log()->high_watermark());
     }
-    const TimestampMs target = std::max(broker_->clock().now() - reset.duration, TimestampMs{0});
-    if (!broker_->io_pool().post(partition_->read_lane(), [*this, target, found] { search(target, found); })) {
+    const TimestampMs target = std::max(deps_->env.clock.now() - reset.duration, TimestampMs{0});
+    if (!deps_->env.io_pool.post(partition_->read_lane(), [*this, target, found] { search(target, found); })) {
       found({protocol::ErrorCode::NOT_LEADER_OR_FOLLOWER, {}}, {});
     }
   }
@@ -53,7 +53,7 @@ class StartOffsetFinder {
   void search(TimestampMs target, const SharePartition::OffsetFound& found) const {
     const storage::PartitionLog& log = *partition_->log();
     const auto record = log.find_by_timestamp(target);
-    if (!record) broker_->log_failed(log, record.error());
+    if (!record) deps_->failures.report(log, record.error());
     if (const Status status = check_leader(); !status.is_ok()) return found(status, {});
     if (!record) return found({error_code_of(record.error().code), {}}, {});
     if (*record && (*record)->offset < log.high_watermark()) return found({}, (*record)->offset);
@@ -64,7 +64,7 @@ class StartOffsetFinder {
           {});
   }
 
-  Broker* broker_;
+  const Dependencies* deps_;
   std::shared_ptr<Partition> partition_;
   std::int32_t leader_epoch_;
 };
@@ -78,23 +78,23 @@ std::shared_ptr<SharePartition> SharePartitionFactory::open(std::string_view gro
                                     .topic = partition->name().topic,
                                     .leader_epoch = partition->leadership().leader_epoch};
   SharePartition::Environment environment{
-      .persister = &broker_.share_coordinator().persister(),
-      .clock = &broker_.clock(),
-      .timers = &broker_.timers(),
-      .logger = &broker_.logger(),
-      .find_start_offset = StartOffsetFinder(broker_, partition, identity.leader_epoch),
+      .persister = &deps_.share_coordinator.persister(),
+      .clock = &deps_.env.clock,
+      .timers = &deps_.env.timers,
+      .logger = &deps_.env.logger,
+      .find_start_offset = StartOffsetFinder(deps_, partition, identity.leader_epoch),
       .send_dead_letters =
           [writer = dead_letter_writer(), group = identity.key.group, partition](std::vector<DeadLetters> letters,
                                                                                  std::function<void()> done) {
             if (writer) writer->write(group, partition, std::move(letters), std::move(done));
           },
       .count_lock_timeouts = std::move(count_lock_timeouts)};
-  return SharePartition::open(std::move(environment), std::move(identity), settings(*broker_.image(), group_id));
+  return SharePartition::open(std::move(environment), std::move(identity), settings(*deps_.env.image(), group_id));
 }
 
 SharePartition::Settings SharePartitionFactory::settings(const metadata::Image& image,
                                                          std::string_view group_id) const {
-  const configs::ShareGroupSettings group = configs::share_group_settings(broker_.config(), image, group_id);
+  const configs::ShareGroupSettings group = configs::share_group_settings(deps_.env.config, image, group_id);
   const bool has_dead_letter_topic =
       !group.dead_letter_topic.empty() && image.feature("share.version") >= kDeadLetterShareVersion;
   return {.limits = {.record_lock_duration_ms = group.record_lock_duration_ms,
@@ -109,7 +109,7 @@ SharePartition::Settings SharePartitionFactory::settings(const metadata::Image& 
 // Returns null after stop().
 std::shared_ptr<DeadLetterWriter> SharePartitionFactory::dead_letter_writer() {
   const MutexLock lock(mu_);
-  if (!dead_letter_writer_ && !is_stopped_) dead_letter_writer_ = std::make_shared<DeadLetterWriter>(broker_);
+  if (!dead_letter_writer_ && !is_stopped_) dead_letter_writer_ = std::make_shared<DeadLetterWriter>(deps_);
   return dead_letter_writer_;
 }
 

@@ -20,11 +20,14 @@ class Partition;
 
 namespace cordwood::broker::share_fetch {
 
+struct Dependencies;
 class DeadLetterWriter;
 
 class SharePartitionFactory {
  public:
-  explicit SharePartitionFactory(Broker& broker) : broker_(broker) {}
+  explicit SharePartitionFactory(const Dependencies& deps) : deps_(deps) {}
+  // For released programs (compat/).
+  explicit SharePartitionFactory(Broker& broker);
   ~SharePartitionFactory() { stop(); }
 
   // Starts to load the group's state in the partition's current leader epoch. The load may finish before this returns,
@@ -42,7 +45,7 @@ class SharePartitionFactory {
  private:
   std::shared_ptr<DeadLetterWriter> dead_letter_writer();
 
-  Broker& broker_;
+  const Dependencies& deps_;
   Mutex mu_;
   std::shared_ptr<DeadLetterWriter> dead_letter_writer_ GUARDED_BY(mu_);
   bool is_stopped_ GUARDED_BY(mu_) = false;

@@ -3,18 +3,19 @@
 #include <map>
 #include <utility>
 
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 
 namespace cordwood::broker::transactions {
 
 using protocol::ErrorCode;
 
-ClusterMarkerChannel::ClusterMarkerChannel(Broker& broker, coordinator::BrokerClient& client)
-    : broker_(broker), requests_(broker.control_loop(), broker.clock(), client) {}
+ClusterMarkerChannel::ClusterMarkerChannel(const ServiceEnvironment& env, protocol::ClientLoop& loop,
+                                           coordinator::BrokerClient& client, MarkerChannel& local)
+    : env_(env), local_(local), requests_(loop, env.clock, client) {}
 
 void ClusterMarkerChannel::write(const TxnMarker& marker, std::span<const TopicPartition> partitions, Done done) {
   const auto results = std::make_shared<MarkerResults>(partitions.size(), std::move(done));
-  const std::shared_ptr<const metadata::Image> image = broker_.image();
+  const std::shared_ptr<const metadata::Image> image = env_.image();
   std::map<NodeId, LeaderMarker> by_leader;
   for (std::size_t i = 0; i < partitions.size(); ++i) {
     const metadata::PartitionState* state = image->partition(partitions[i]);
@@ -29,14 +30,13 @@ void ClusterMarkerChannel::write(const TxnMarker& marker, std::span<const TopicP
     part.results = results;
   }
   // The requests leave first, so that the other brokers work while this one appends.
-  const auto local = by_leader.extract(broker_.config().node_id);
+  const auto local = by_leader.extract(env_.config.node_id);
   for (auto& [leader, part] : by_leader) requests_.add(leader, std::move(part));
   if (!local.empty()) {
-    broker_.marker_channel().write(marker, local.mapped().partitions,
-                                   [results, indexes = local.mapped().indexes](std::span<const ErrorCode> errors) {
-                                     for (std::size_t i = 0; i < errors.size(); ++i)
-                                       results->set(indexes[i], errors[i]);
-                                   });
+    local_.write(marker, local.mapped().partitions,
+                 [results, indexes = local.mapped().indexes](std::span<const ErrorCode> errors) {
+                   for (std::size_t i = 0; i < errors.size(); ++i) results->set(indexes[i], errors[i]);
+                 });
   }
   results->count_down();
 }

@@ -20,12 +20,17 @@
 
 namespace cordwood::broker {
 class Broker;
-}
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::transactions {
 
 class ClusterMarkerChannel final : public MarkerChannel {
  public:
+  // `client` runs on `loop`. `local` writes to this broker's partitions.
+  ClusterMarkerChannel(const ServiceEnvironment& env, protocol::ClientLoop& loop, coordinator::BrokerClient& client,
+                       MarkerChannel& local);
+  // For released programs (compat/).
   ClusterMarkerChannel(Broker& broker, coordinator::BrokerClient& client);
 
   void write(const TxnMarker& marker, std::span<const TopicPartition> partitions, Done done) override;
@@ -50,7 +55,8 @@ class ClusterMarkerChannel final : public MarkerChannel {
     std::shared_ptr<MarkerResults> results;
   };
 
-  Broker& broker_;
+  const ServiceEnvironment& env_;
+  MarkerChannel& local_;
   coordinator::RequestBatcher<LeaderMarker> requests_;
 };
 

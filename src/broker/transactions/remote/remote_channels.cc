@@ -2,20 +2,20 @@
 
 #include <fmt/format.h>
 
-#include "broker/broker.h"
+#include "broker/common/service_environment.h"
 
 namespace cordwood::broker::transactions {
 
-RemoteChannels::RemoteChannels(Broker& broker)
-    : loop_(broker.control_loop()),
-      client_(loop_, broker.logger(),
-              {.client_id = fmt::format("broker-{}-transactions", broker.config().node_id),
-               .listener_name = broker.config().inter_broker_listener_name,
-               .request_timeout = broker.config().request_timeout_ms,
-               .image = [&broker] { return broker.image(); },
+RemoteChannels::RemoteChannels(const ServiceEnvironment& env, protocol::ClientLoop& loop, MarkerChannel& local_markers)
+    : loop_(loop),
+      client_(loop_, env.logger,
+              {.client_id = fmt::format("broker-{}-transactions", env.config.node_id),
+               .listener_name = env.config.inter_broker_listener_name,
+               .request_timeout = env.config.request_timeout_ms,
+               .image = [&env] { return env.image(); },
                .purpose = "Transaction markers and verifications"}),
-      markers_(broker, client_),
-      verifier_(broker, client_) {}
+      markers_(env, loop, client_, local_markers),
+      verifier_(env, loop, client_) {}
 
 void RemoteChannels::on_image() {
   loop_.post([this] { client_.drop_departed_brokers(); });

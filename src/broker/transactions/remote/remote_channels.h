@@ -12,6 +12,8 @@ namespace cordwood::broker::transactions {
 
 class RemoteChannels {
  public:
+  RemoteChannels(const ServiceEnvironment& env, protocol::ClientLoop& loop, MarkerChannel& local_markers);
+  // For released programs (compat/).
   explicit RemoteChannels(Broker& broker);
 
   MarkerChannel& markers() { return markers_; }

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/broker.h"
-#include "broker/security/node_errors.h"
+#include "broker/common/node_errors.h"
+#include "broker/common/service_environment.h"
 
 namespace cordwood::broker::transactions {
 namespace {
@@ -29,12 +29,13 @@ ErrorCode error_of_whole_request(const protocol::AddPartitionsToTxnResponse* res
 
 }  // namespace
 
-RemoteVerifier::RemoteVerifier(Broker& broker, coordinator::BrokerClient& client)
-    : broker_(broker), requests_(broker.control_loop(), broker.clock(), client) {}
+RemoteVerifier::RemoteVerifier(const ServiceEnvironment& env, protocol::ClientLoop& loop,
+                               coordinator::BrokerClient& client)
+    : env_(env), requests_(loop, env.clock, client) {}
 
 void RemoteVerifier::verify(NodeId coordinator, VerificationRequest request, VerificationChannel::Done done) {
   const MonotonicNs retry_until =
-      broker_.clock().monotonic() + to_ns(broker_.config().add_partitions_to_txn_retry_backoff_max_ms);
+      env_.clock.monotonic() + to_ns(env_.config.add_partitions_to_txn_retry_backoff_max_ms);
   requests_.add(coordinator,
                 {this, coordinator, std::move(request), std::move(done), retry_until, kFirstVerificationBackoff});
 }
@@ -78,17 +79,17 @@ void RemoteVerifier::Verification::complete(std::vector<Verification>& verificat
 }
 
 void RemoteVerifier::warn_about_denial(NodeId coordinator) {
-  const MonotonicNs now = broker_.clock().monotonic();
+  const MonotonicNs now = env_.clock.monotonic();
   if (now < next_denial_warning_) return;
   next_denial_warning_ = now + to_ns(kVerificationDenialWarningInterval);
-  broker_.logger().warn("Transactional writes fail, because their coordinator, broker {}, responds with {}",
-                        coordinator, describe_node_error(ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
+  env_.logger.warn("Transactional writes fail, because their coordinator, broker {}, responds with {}", coordinator,
+                   describe_node_error(ErrorCode::CLUSTER_AUTHORIZATION_FAILED));
 }
 
 // Kafka's coordinator returns CONCURRENT_TRANSACTIONS at once while it writes markers or any record of the same id.
 // That is usual at the start of a transaction, and a client would wait for retry.backoff.ms.
 void RemoteVerifier::finish_or_retry(Verification verification, std::vector<ErrorCode> errors) {
-  const MonotonicNs retry_at = broker_.clock().monotonic() + to_ns(verification.backoff);
+  const MonotonicNs retry_at = env_.clock.monotonic() + to_ns(verification.backoff);
   const bool is_busy = std::ranges::find(errors, ErrorCode::CONCURRENT_TRANSACTIONS) != errors.end();
   if (is_busy && retry_at <= verification.retry_until) {
     verification.backoff = std::min(verification.backoff + verification.backoff, kMaxVerificationBackoff);

@@ -15,12 +15,16 @@
 
 namespace cordwood::broker {
 class Broker;
-}
+struct ServiceEnvironment;
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::transactions {
 
 class RemoteVerifier {
  public:
+  // `client` runs on `loop`.
+  RemoteVerifier(const ServiceEnvironment& env, protocol::ClientLoop& loop, coordinator::BrokerClient& client);
+  // For released programs (compat/).
   RemoteVerifier(Broker& broker, coordinator::BrokerClient& client);
 
   // Behaves like VerificationChannel::verify(). A request that fails on its way gets NETWORK_EXCEPTION.
@@ -49,7 +53,7 @@ class RemoteVerifier {
   void finish_or_retry(Verification verification, std::vector<protocol::ErrorCode> errors);
   void warn_about_denial(NodeId coordinator);
 
-  Broker& broker_;
+  const ServiceEnvironment& env_;
   coordinator::RequestBatcher<Verification> requests_;
   MonotonicNs next_denial_warning_;  // only the control loop uses it
 };

@@ -9,14 +9,15 @@
 #include <utility>
 
 #include "broker/authorizer.h"
-#include "broker/broker.h"
+#include "broker/role/cluster_role.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/quotas/mutation_quota.h"
-#include "broker/security/security.h"
-#include "broker/topic_creation.h"
+#include "protocol/error_text.h"
 
 namespace cordwood::broker::groups::streams {
 namespace {
+
+constexpr DurationMs kStreamsTopicCreationTimeout{30'000};
 
 std::vector<std::string_view> topics_without_create_right(const Exchange& heartbeat,
                                                           const InternalTopicCreator::Topics& topics) {
@@ -42,13 +43,13 @@ std::string summarize_failures(const std::vector<std::string>& failures) {
 
 }  // namespace
 
-std::string InternalTopicCreator::create(Broker& broker, const Exchange& heartbeat, const Topics& topics,
-                                         DurationMs retry_backoff) {
+std::string InternalTopicCreator::create(const Clock& clock, ClusterRole& role, ClientQuotas& quotas,
+                                         const Exchange& heartbeat, const Topics& topics, DurationMs retry_backoff) {
   if (const auto denied = topics_without_create_right(heartbeat, topics); !denied.empty()) {
     return fmt::format("; Unauthorized to CREATE on topics {}.", fmt::join(denied, ", "));
   }
 
-  const MonotonicNs now = broker.clock().monotonic();
+  const MonotonicNs now = clock.monotonic();
   Topics due;
   std::vector<std::string> names;
   std::vector<std::string> recent_failures;
@@ -65,16 +66,17 @@ std::string InternalTopicCreator::create(Broker& broker, const Exchange& heartbe
     }
   }
   if (!due.empty()) {
-    create_topics(broker, std::move(due), heartbeat.peer(), heartbeat.client_id(),
-                  partition_gate(broker.security().quotas().mutation_quota(heartbeat)),
-                  [this, &broker, names = std::move(names), retry_backoff](const TopicCreationErrors& errors) {
-                    finish(names, errors, broker.clock().monotonic() + to_ns(retry_backoff));
-                  });
+    role.create_topics(std::move(due),
+                       {&heartbeat.peer(), heartbeat.client_id(), partition_gate(quotas.mutation_quota(heartbeat))},
+                       kStreamsTopicCreationTimeout,
+                       [this, &clock, names = std::move(names), retry_backoff](const TopicErrors& errors) {
+                         finish(names, errors, clock.monotonic() + to_ns(retry_backoff));
+                       });
   }
   return summarize_failures(recent_failures);
 }
 
-void InternalTopicCreator::finish(const std::vector<std::string>& names, const TopicCreationErrors& errors,
+void InternalTopicCreator::finish(const std::vector<std::string>& names, const TopicErrors& errors,
                                   MonotonicNs retry_at) {
   // A message may quote a config value of any length.
   constexpr std::size_t kMaxMessageBytes = 1'000;
@@ -84,7 +86,11 @@ void InternalTopicCreator::finish(const std::vector<std::string>& names, const T
     failures_.erase(name);
   }
   if (failures_.size() + errors.size() > kMaxTrackedTopics) failures_.clear();
-  for (const auto& [name, message] : errors) failures_[name] = {message.substr(0, kMaxMessageBytes), retry_at};
+  for (const auto& [name, error] : errors) {
+    const bool has_message = error.message && !error.message->empty();
+    const std::string_view message = has_message ? *error.message : protocol::default_message(error.code);
+    failures_[name] = {std::string(message.substr(0, kMaxMessageBytes)), retry_at};
+  }
 }
 
 }  // namespace cordwood::broker::groups::streams

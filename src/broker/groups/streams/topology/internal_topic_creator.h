@@ -11,13 +11,19 @@
 #include <string>
 #include <vector>
 
+#include "base/clock.h"
 #include "base/mutex.h"
 #include "base/types.h"
 #include "protocol/messages/create_topics.h"
 
 namespace cordwood::broker {
 class Broker;
+class ClientQuotas;
+class ClusterRole;
 class Exchange;
+namespace metadata {
+struct Refusal;
+}
 }  // namespace cordwood::broker
 
 namespace cordwood::broker::groups::streams {
@@ -28,6 +34,9 @@ class InternalTopicCreator {
 
   // Starts to create `topics` with the rights and the quota of the sender of `heartbeat`, and does not wait. Returns
   // Kafka's addition to the MISSING_INTERNAL_TOPICS status: nothing, or the missing rights, or the recent failures.
+  std::string create(const Clock& clock, ClusterRole& role, ClientQuotas& quotas, const Exchange& heartbeat,
+                     const Topics& topics, DurationMs retry_backoff);
+  // For released programs (compat/).
   std::string create(Broker& broker, const Exchange& heartbeat, const Topics& topics, DurationMs retry_backoff);
 
  private:
@@ -39,7 +48,7 @@ class InternalTopicCreator {
     MonotonicNs retry_at;
   };
 
-  void finish(const std::vector<std::string>& names, const std::map<std::string, std::string>& errors,
+  void finish(const std::vector<std::string>& names, const std::map<std::string, metadata::Refusal>& errors,
               MonotonicNs retry_at);
 
   Mutex mu_;

@@ -1,4 +1,4 @@
-#include "broker/handlers/forwarding/client_identity.h"
+#include "broker/role/client_identity.h"
 
 #include <arpa/inet.h>
 

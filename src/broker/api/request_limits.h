@@ -1,5 +1,5 @@
-// Limits on the cost of one request. api_table.cc gives each API its RequestLimits; docs/reference/limits.md explains
-// them.
+// Limits on the cost of one request. served_apis.inc gives each API its RequestLimits; docs/reference/limits.md
+// explains them.
 //
 // Entries and text bytes are defined by protocol::RequestSize.
 #pragma once

@@ -1,4 +1,4 @@
-#include "broker/security/listener_settings.h"
+#include "broker/configs/security/listener_settings.h"
 
 #include <fmt/format.h>
 

@@ -1,9 +1,9 @@
-#include "broker/handlers/forwarding/envelope.h"
+#include "broker/role/envelope.h"
 
 #include <fmt/format.h>
 
-#include "broker/handlers/forwarding/client_identity.h"
-#include "broker/security/node_errors.h"
+#include "broker/common/node_errors.h"
+#include "broker/role/client_identity.h"
 #include "protocol/header.h"
 #include "protocol/messages/envelope.h"
 

@@ -1,4 +1,4 @@
-#include "broker/lifecycle/worker_executor.h"
+#include "broker/common/worker_executor.h"
 
 #include <mutex>
 #include <utility>

@@ -1,0 +1,12 @@
+// Connects the replica fetchers to the parts of a cluster member.
+#pragma once
+
+#include "broker/broker.h"
+#include "broker/replication/follower/fetcher_context.h"
+
+namespace cordwood::broker {
+
+// The broker's network, logs, partitions and replication quotas must exist.
+FetcherContext fetcher_context_of(Broker& broker);
+
+}  // namespace cordwood::broker
