@@ -37,49 +37,23 @@ GroupView view_classic_group(const Group& group, WithMembers with_members) {
   return view;
 }
 
-// The fields that consumer, share and streams groups have in common.
+// `copy` is the field for a group of this type. `client` is the part of a member that has its client id.
 template <class TypedGroup>
-GroupView view_group_summary(const TypedGroup& group, GroupType type) {
+GroupView view_typed_group(const TypedGroup& group, GroupType type, std::optional<std::string_view> assignor,
+                           WithMembers with_members, std::shared_ptr<const TypedGroup> GroupView::* copy, auto client) {
   GroupView view;
   view.state = group.state_name();
   view.protocol_type = group_type_name(type);
   view.type = type;
+  if (assignor) view.protocol = *assignor;
   view.generation = group.epoch();
   view.member_count = group.members().size();
-  return view;
-}
-
-GroupView view_consumer_group(const consumer::Group& group, WithMembers with_members) {
-  GroupView view = view_group_summary(group, GroupType::consumer);
-  if (const auto assignor = group.preferred_assignor()) view.protocol = *assignor;
   if (with_members == WithMembers::no) return view;
-  view.consumer_group = std::make_shared<const consumer::Group>(group);
+  view.*copy = std::make_shared<const TypedGroup>(group);
   for (const auto& [id, member] : group.members()) {
-    const consumer::Subscription& subscription = member.subscription;
-    view.members.push_back({id, subscription.instance_id, subscription.client_id, subscription.client_host, {}});
-  }
-  return view;
-}
-
-GroupView view_share_group(const share::Group& group, WithMembers with_members) {
-  GroupView view = view_group_summary(group, GroupType::share);
-  view.protocol = "simple";
-  if (with_members == WithMembers::no) return view;
-  view.share_group = std::make_shared<const share::Group>(group);
-  for (const auto& [id, member] : group.members()) {
-    view.members.push_back({id, std::nullopt, member.subscription.client_id, member.subscription.client_host, {}});
-  }
-  return view;
-}
-
-GroupView view_streams_group(const streams::Group& group, WithMembers with_members) {
-  GroupView view = view_group_summary(group, GroupType::streams);
-  view.protocol = "sticky";
-  if (with_members == WithMembers::no) return view;
-  view.streams_group = std::make_shared<const streams::Group>(group);
-  for (const auto& [id, member] : group.members()) {
-    const streams::MemberMetadata& metadata = member.metadata;
-    view.members.push_back({id, metadata.instance_id, metadata.client_id, metadata.client_host, {}});
+    const auto& sent = member.*client;
+    view.members.push_back({id, std::nullopt, sent.client_id, sent.client_host, {}});
+    if constexpr (requires { sent.instance_id; }) view.members.back().instance_id = sent.instance_id;
   }
   return view;
 }
@@ -87,9 +61,18 @@ GroupView view_streams_group(const streams::Group& group, WithMembers with_membe
 std::optional<GroupView> view_group_of_any_type(const GroupStore& store, const std::string& id,
                                                 WithMembers with_members) {
   if (const auto* group = store.find(id)) return view_classic_group(*group, with_members);
-  if (const auto* group = store.consumer_groups().find(id)) return view_consumer_group(*group, with_members);
-  if (const auto* group = store.share_groups().find(id)) return view_share_group(*group, with_members);
-  if (const auto* group = store.streams_groups().find(id)) return view_streams_group(*group, with_members);
+  if (const auto* group = store.consumer_groups().find(id)) {
+    return view_typed_group(*group, GroupType::consumer, group->preferred_assignor(), with_members,
+                            &GroupView::consumer_group, &consumer::Member::subscription);
+  }
+  if (const auto* group = store.share_groups().find(id)) {
+    return view_typed_group(*group, GroupType::share, "simple", with_members, &GroupView::share_group,
+                            &share::Member::subscription);
+  }
+  if (const auto* group = store.streams_groups().find(id)) {
+    return view_typed_group(*group, GroupType::streams, "sticky", with_members, &GroupView::streams_group,
+                            &streams::Member::metadata);
+  }
   return std::nullopt;
 }
 

@@ -11,8 +11,8 @@
 
 #include "base/result.h"
 #include "base/types.h"
-#include "broker/groups/consumer/group_table.h"
 #include "broker/groups/group_store.h"
+#include "broker/groups/group_table.h"
 #include "broker/groups/offsets/committed_offset.h"
 #include "broker/groups/record_codec.h"
 #include "record/batch.h"

@@ -580,6 +580,91 @@ TEST_F(UnservedGroupTest, NoRequestChangesAGroupOfAnUnknownType) {
   EXPECT_EQ(commit_as_admin("other"), ErrorCode::NONE);
 }
 
+// Compares the indexes by topic with a scan of all groups, through writes, transactions, rollbacks and replays.
+class TopicIndexTest : public ShardTest {
+ public:
+  static constexpr std::uint64_t kTopics = 3;
+  static std::string topic_name(std::uint64_t number) { return "t" + std::to_string(number); }
+
+  void write_at_random(Random& choices) {
+    const std::string group = "g" + std::to_string(choices.below(3));
+    const TopicPartition name{topic_name(choices.below(kTopics)), PartitionId{static_cast<int>(choices.below(2))}};
+    const auto producer = static_cast<std::int64_t>(choices.below(2));
+    const std::uint64_t choice = choices.below(8);
+    if (choice == 0) return end_transaction(producer, choices.below(2) == 0 ? TxnResult::commit : TxnResult::abort);
+    if (choice == 1) return delete_group(choices.below(2) == 0 ? group : "share-" + group);
+    if (choice <= 3) return write_share_state("share-" + group, choices);
+    run(group, [&](GroupShard& groups, Operation& operation) {
+      if (choice == 4) operation.write_in_transaction({.producer = {producer, 0}});
+      operation.write(groups.store,
+                      OffsetRecord{group, name, choice <= 5 ? std::optional(OffsetCommitValue{}) : std::nullopt});
+    });
+  }
+
+  void write_share_state(const std::string& group, Random& choices) {
+    share::StatePartitions state;
+    for (std::uint64_t topic = 0; topic < kTopics; ++topic) {
+      if (choices.below(5) == 0) state.initializing[{1, topic}] = {topic_name(topic), {0}};
+      if (choices.below(5) == 0) state.initialized[{1, topic}] = {topic_name(topic), {0}};
+      if (choices.below(5) == 0) state.deleting[{1, topic}] = topic_name(topic);
+    }
+    run(group, [&](GroupShard& groups, Operation& operation) {
+      operation.write(groups.store, share::Record{group, share::StatePartitionsChange{state}});
+    });
+  }
+
+  static bool expect_indexes_equal_scan(const GroupStore& store) {
+    std::map<std::string, std::set<std::string>> groups_by_topic;
+    std::map<std::string, std::set<std::pair<std::string, TopicPartition>>> keys_by_topic;
+    const auto add = [&](const std::string& group, const TopicPartition& name) {
+      groups_by_topic[name.topic].insert(group);
+      keys_by_topic[name.topic].emplace(group, name);
+    };
+    for (const auto& [group, offsets] : store.offsets().all()) {
+      for (const auto& entry : offsets) add(group, entry.first);
+    }
+    for (const auto& [group, offsets] : store.offsets().all_pending()) {
+      for (const auto& entry : offsets) add(group, entry.first.first);
+    }
+    EXPECT_EQ(store.offsets().groups_by_topic().all(), groups_by_topic);
+    for (std::uint64_t topic = 0; topic < kTopics; ++topic) {
+      std::set<std::pair<std::string, TopicPartition>> deleted;
+      for (const StoreRecord& record : decide_topic_deletion(store, {topic_name(topic)}, {})) {
+        deleted.emplace(std::get<OffsetRecord>(record).group, std::get<OffsetRecord>(record).partition);
+      }
+      EXPECT_TRUE(deleted == keys_by_topic[topic_name(topic)]) << topic_name(topic);
+      std::set<std::string> with_state;
+      for (const auto& [id, group] : store.share_groups().groups()) {
+        share::StatePartitions rest = group.state_partitions();
+        rest.forget({1, topic});
+        if (rest != group.state_partitions()) with_state.insert(id);
+      }
+      EXPECT_EQ(store.share_groups().groups_with_state({1, topic}), with_state);
+    }
+    return !HasFailure();
+  }
+};
+
+TEST_F(TopicIndexTest, EqualsAFullScan) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    SCOPED_TRACE("seed " + std::to_string(seed));
+    SeededRandom choices(seed);
+    log->batches.clear();
+    reload();
+    for (int round = 0; round < 40; ++round) {
+      log->appends_wait = true;
+      for (std::uint64_t writes = 1 + choices.below(4); writes > 0; --writes) {
+        write_at_random(choices);
+        ASSERT_TRUE(read(expect_indexes_equal_scan)) << "after a write in round " << round;
+      }
+      if (choices.below(3) == 0) log->next_error = ErrorCode::UNKNOWN_SERVER_ERROR;
+      disk.run_ready();
+      if (choices.below(10) == 0) reload();
+      ASSERT_TRUE(read(expect_indexes_equal_scan)) << "after round " << round;
+    }
+  }
+}
+
 TEST(UnreadableOffset, IsNotServedAsAnOlderOffsetInACluster) {
   GroupStore store;
   coordinator::Journal journal(coordinator::Journal::Mode::replay);

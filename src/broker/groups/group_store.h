@@ -22,13 +22,11 @@
 #include "broker/coordinator/state_machine.h"
 #include "broker/coordinator/uncommitted_changes.h"
 #include "broker/groups/classic/group.h"
-#include "broker/groups/consumer/group_table.h"
+#include "broker/groups/group_table.h"
 #include "broker/groups/group_type.h"
 #include "broker/groups/offsets/offset_store.h"
 #include "broker/groups/preserved_groups.h"
 #include "broker/groups/record_codec.h"
-#include "broker/groups/share/group_table.h"
-#include "broker/groups/streams/group_table.h"
 
 namespace cordwood::broker::groups {
 

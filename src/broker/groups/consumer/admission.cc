@@ -7,35 +7,24 @@
 #include <string_view>
 
 #include "base/regex/re2j_pattern.h"
-#include "base/text/strings.h"
+#include "broker/groups/common/admission.h"
 
 namespace cordwood::broker::groups::consumer {
 
+using common::require;
 using protocol::ErrorCode;
 
 namespace {
 
 constexpr std::int32_t kUnchangedTimeout = -1;
 
-Rejection invalid_heartbeat(const char* message) {
-  return {ErrorCode::INVALID_REQUEST, message};
-}
-
-bool is_blank_id(std::string_view id) {
-  return java_trimmed(id).empty();
-}
-
 OrRejection<void> validate_join(const HeartbeatRequest& request) {
-  if (request.rebalance_timeout_ms == kUnchangedTimeout) {
-    return invalid_heartbeat("RebalanceTimeoutMs must be provided in first request.");
-  }
-  if (!request.topic_partitions || !request.topic_partitions->empty()) {
-    return invalid_heartbeat("TopicPartitions must be empty when (re-)joining.");
-  }
-  if (!request.subscribed_topic_names && !request.subscribed_topic_regex) {
-    return invalid_heartbeat("Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.");
-  }
-  return {};
+  TRY(require(request.rebalance_timeout_ms != kUnchangedTimeout,
+              "RebalanceTimeoutMs must be provided in first request."));
+  TRY(require(request.topic_partitions && request.topic_partitions->empty(),
+              "TopicPartitions must be empty when (re-)joining."));
+  return require(request.subscribed_topic_names || request.subscribed_topic_regex,
+                 "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null when (re-)joining.");
 }
 
 Rejection unsupported_assignor(const std::string& name, std::vector<std::string> supported) {
@@ -66,10 +55,7 @@ OrRejection<void> check_member_epoch(const CurrentAssignment& current, const Hea
       owns_only_assigned_partitions(request, current.assigned)) {
     return {};
   }
-  return Rejection{ErrorCode::FENCED_MEMBER_EPOCH,
-                   fmt::format("The consumer group member has a {} member epoch ({}) than the one known by the group "
-                               "coordinator ({}). The member must abandon all its partitions and rejoin.",
-                               epoch > current.epoch ? "greater" : "smaller", epoch, current.epoch)};
+  return common::fenced_epoch(GroupType::consumer, epoch, current.epoch);
 }
 
 OrRejection<void> check_instance_is_released(const Admission& admission, const MemberIds& ids) {
@@ -78,10 +64,7 @@ OrRejection<void> check_instance_is_released(const Admission& admission, const M
       admission.member->current.epoch == kStaticLeaveEpoch) {
     return {};
   }
-  return Rejection{ErrorCode::UNRELEASED_INSTANCE_ID,
-                   fmt::format("Static member {} with instance id {} cannot join the group because the instance id is "
-                               "owned by {} member.",
-                               ids.member_id, *ids.instance_id, *admission.replaced_id)};
+  return common::unreleased_instance(ids, *admission.replaced_id);
 }
 
 OrRejection<void> check_regex(const Group& group, const std::optional<std::string>& regex) {
@@ -118,27 +101,18 @@ bool repeats_subscription(const Subscription& stored, const HeartbeatRequest& re
 }  // namespace
 
 HeartbeatResponse to_response(const Rejection& rejection) {
-  // A message may quote a client's text, and no string on the wire may be longer than this.
-  constexpr std::size_t kMaxMessageBytes = INT16_MAX;
-  HeartbeatResponse response;
-  response.error_code = rejection.code;
-  if (!rejection.message.empty()) response.error_message = rejection.message.substr(0, kMaxMessageBytes);
-  return response;
+  return common::rejected<HeartbeatResponse>(rejection);
 }
 
 OrRejection<void> validate_heartbeat(const HeartbeatRequest& request, std::int16_t version,
                                      const std::vector<std::string>& assignors) {
   // In version 0 the coordinator chooses the id of a joining member. Since version 1 the member does (KIP-1082).
   const bool needs_member_id = version >= 1 || request.member_epoch > 0 || request.member_epoch == kLeaveEpoch;
-  if (needs_member_id && is_blank_id(request.member_id)) return invalid_heartbeat("MemberId can't be empty.");
-  if (is_blank_id(request.group_id)) return invalid_heartbeat("GroupId can't be empty.");
-  if (request.instance_id && is_blank_id(*request.instance_id)) return invalid_heartbeat("InstanceId can't be empty.");
-  if (request.rack_id && is_blank_id(*request.rack_id)) return invalid_heartbeat("RackId can't be empty.");
+  TRY(common::require_ids({request.group_id, request.member_id, request.instance_id}, request.rack_id,
+                          needs_member_id));
   if (request.member_epoch == kJoinEpoch) TRY(validate_join(request));
-  if (request.member_epoch == kStaticLeaveEpoch && !request.instance_id) {
-    return invalid_heartbeat("InstanceId can't be null.");
-  }
-  if (request.member_epoch < kStaticLeaveEpoch) return invalid_heartbeat("MemberEpoch is invalid.");
+  TRY(require(request.member_epoch != kStaticLeaveEpoch || request.instance_id, "InstanceId can't be null."));
+  TRY(require(request.member_epoch >= kStaticLeaveEpoch, "MemberEpoch is invalid."));
   if (request.server_assignor && std::ranges::find(assignors, *request.server_assignor) == assignors.end()) {
     return unsupported_assignor(*request.server_assignor, assignors);
   }
@@ -146,20 +120,7 @@ OrRejection<void> validate_heartbeat(const HeartbeatRequest& request, std::int16
 }
 
 OrRejection<const Member*> identify_member(const Group& group, const MemberIds& ids) {
-  if (ids.instance_id) {
-    const std::string* owner = group.static_member_id(ids.instance_id);
-    if (owner == nullptr) {
-      return Rejection{ErrorCode::UNKNOWN_MEMBER_ID, fmt::format("Instance id {} is unknown.", *ids.instance_id)};
-    }
-    if (*owner != ids.member_id) {
-      return Rejection{ErrorCode::FENCED_INSTANCE_ID,
-                       fmt::format("Static member {} with instance id {} was fenced by member {}.", ids.member_id,
-                                   *ids.instance_id, *owner)};
-    }
-  }
-  if (const Member* member = group.find_member(ids.member_id)) return member;
-  return Rejection{ErrorCode::UNKNOWN_MEMBER_ID,
-                   fmt::format("Member {} is not a member of group {}.", ids.member_id, ids.group_id)};
+  return common::identify_member(group, ids);
 }
 
 OrRejection<void> check_capacity(const Group& group, const MemberIds& ids, std::size_t max_size) {
@@ -167,8 +128,7 @@ OrRejection<void> check_capacity(const Group& group, const MemberIds& ids, std::
       group.static_member_id(ids.instance_id) != nullptr) {
     return {};
   }
-  return Rejection{ErrorCode::GROUP_MAX_SIZE_REACHED,
-                   fmt::format("The consumer group has reached its maximum capacity of {} members.", max_size)};
+  return common::full_group(GroupType::consumer, max_size);
 }
 
 Admission admit_joining_member(const Group& group, const MemberIds& ids) {

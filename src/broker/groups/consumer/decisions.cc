@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/groups/common/targets.h"
 #include "broker/groups/consumer/metadata_hash.h"
 
 namespace cordwood::broker::groups::consumer {
@@ -122,24 +123,14 @@ assignors::Assignor choose_assignor(const Group& group, const Member* requester,
 }
 
 bool is_assignment_due(const Group& group, DurationMs assignment_interval, TimestampMs now) {
-  if (group.assignment_epoch() >= group.epoch()) return false;
-  const std::optional<TimestampMs> last = group.assigned_at();
-  // A wall clock that has stepped back must not hold up the group.
-  return !last || *last <= now - assignment_interval || *last > now;
+  return group.assignment_epoch() < group.epoch() &&
+         common::has_interval_passed(group.assigned_at(), assignment_interval, now);
 }
 
 Changes decide_targets(const Group& group, const metadata::Image& image, assignors::Assignor assignor,
                        TimestampMs now) {
-  std::vector<Assignment> targets = run_assignor(group, image, assignor);
-  Changes changes;
-  auto target = targets.begin();
-  for (const auto& [id, member] : group.members()) {
-    if (!member.has_target_record || member.target != *target)
-      changes.emplace_back(TargetChange{id, std::move(*target)});
-    ++target;
-  }
-  changes.emplace_back(AssignmentEpochChange{AssignmentEpoch{group.epoch(), now.value}});
-  return changes;
+  return common::target_changes<Changes, TargetChange, AssignmentEpochChange>(
+      group, run_assignor(group, image, assignor), now);
 }
 
 }  // namespace cordwood::broker::groups::consumer

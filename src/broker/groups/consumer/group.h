@@ -1,11 +1,6 @@
 // The durable state of one consumer group (KIP-848). Only apply() changes it.
 //
-// Three epochs drive a rebalance:
-//  1. The group epoch rises when members, subscriptions or the subscribed topics change.
-//  2. The assignment epoch is the group epoch for which the members' targets were computed.
-//  3. A member's epoch reaches the assignment epoch once the member has revoked the partitions outside its target.
-// The state depends only on the last record of each key, not on their order, so a compacted log replays to the same.
-// Thread safety: none; the shard's lock guards it.
+// common/detail/group_core.h explains its epochs. Thread safety: none; the shard's lock guards it.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +14,7 @@
 
 #include "base/types.h"
 #include "base/uuid.h"
+#include "broker/groups/common/detail/group_core.h"
 #include "broker/groups/consumer/member.h"
 #include "broker/groups/consumer/records.h"
 
@@ -46,23 +42,25 @@ class Group {
   // Returns the change that undoes `change`. It never visits the other members.
   Change apply(const Change& change);
   // A group exists as long as one of its keys has a value.
-  bool has_records() const;
+  bool has_records() const { return core_.has_records() || has_legacy_topics_record_ || !resolutions_.empty(); }
 
-  std::int32_t epoch() const { return epoch_ ? epoch_->epoch : kInitialEpoch; }
-  std::int64_t metadata_hash() const { return epoch_ ? epoch_->metadata_hash : 0; }
-  std::int32_t assignment_epoch() const { return assignment_ ? assignment_->assignment_epoch : kInitialEpoch; }
+  std::int32_t epoch() const { return core_.epoch(); }
+  std::int64_t metadata_hash() const { return core_.metadata_hash(); }
+  std::int32_t assignment_epoch() const { return core_.assignment_epoch(); }
   // When the targets were last computed. Absent for a group that is new, was empty or was converted since then.
-  std::optional<TimestampMs> assigned_at() const;
+  std::optional<TimestampMs> assigned_at() const { return core_.assigned_at(); }
   bool has_legacy_topics_record() const { return has_legacy_topics_record_; }
 
   State state() const;  // visits every member
   const char* state_name() const { return to_string(state()); }
-  bool is_empty() const { return members_.empty(); }
+  bool is_empty() const { return members().empty(); }
 
-  const ByName<Member>& members() const { return members_; }
-  const Member* find_member(std::string_view member_id) const;  // or null
+  const ByName<Member>& members() const { return core_.members(); }
+  const Member* find_member(std::string_view member_id) const { return core_.find_member(member_id); }  // or null
   // Returns the id of the member that owns the instance id, or null if there is none or `instance_id` is absent.
-  const std::string* static_member_id(const std::optional<std::string>& instance_id) const;
+  const std::string* static_member_id(const std::optional<std::string>& instance_id) const {
+    return core_.static_member_id(instance_id);
+  }
   std::size_t classic_member_count() const { return classic_member_count_; }
 
   // The topics that members name or that their expressions match. They need not exist.
@@ -88,32 +86,18 @@ class Group {
   bool operator==(const Group& other) const;
 
  private:
-  // As in Kafka, so that the first member of a new group gets epoch 2.
-  static constexpr std::int32_t kInitialEpoch = 1;
-
-  Change apply_change(const GroupEpochChange& change);
-  Change apply_change(const LegacyTopicsChange& change);
-  Change apply_change(const AssignmentEpochChange& change);
-  Change apply_change(const SubscriptionChange& change);
-  Change apply_change(const TargetChange& change);
-  Change apply_change(const CurrentChange& change);
-  Change apply_change(const RegexChange& change);
-
-  void erase_if_without_records(ByName<Member>::iterator member);
-  void add_to_indexes(const std::string& member_id, const Subscription& subscription);
-  void remove_from_indexes(const std::string& member_id, const Subscription& subscription);
+  void add_to_indexes(const Subscription& subscription);
+  void remove_from_indexes(const Subscription& subscription);
+  RegexChange set_resolution(const RegexChange& change);
   void uncount_topic(const std::string& topic, std::size_t TopicSubscribers::* count);
   void hold(const CurrentAssignment& current);
   void release(const CurrentAssignment& current);
 
-  std::optional<GroupEpoch> epoch_;
-  std::optional<AssignmentEpoch> assignment_;
+  common::GroupCore<GroupEpoch, AssignmentEpoch, Member> core_;
   bool has_legacy_topics_record_ = false;
-  ByName<Member> members_;
   ByName<RegexResolution> resolutions_;
 
   // Indexes of the fields above.
-  ByName<std::string> static_member_ids_;
   ByName<TopicSubscribers> topics_;
   ByName<std::size_t> regex_subscribers_;
   ByName<std::size_t> assignor_votes_;

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/random.h"
-#include "broker/groups/consumer/group_table.h"
 #include "broker/groups/consumer/metadata_hash.h"
+#include "broker/groups/group_table.h"
 
 namespace cordwood::broker::groups::consumer::group_test {
 namespace {

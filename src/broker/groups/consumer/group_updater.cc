@@ -8,40 +8,13 @@
 #include "broker/configs/consumer_group_settings.h"
 #include "broker/coordinator/operation.h"
 #include "broker/groups/classic/membership.h"
-#include "broker/groups/consumer/group_table.h"
+#include "broker/groups/common/member_timeouts.h"
 #include "broker/groups/consumer/migration.h"
 #include "broker/groups/group_store.h"
 
 namespace cordwood::broker::groups::consumer {
 
 using assignors::Assignor;
-
-namespace {
-
-coordinator::TimerName timer_of(const Scope& scope, const std::string& member_id, Timeout kind) {
-  return {scope.group_id, static_cast<int>(kind), member_id};
-}
-
-const char* failure_of(Timeout kind) {
-  switch (kind) {
-    case Timeout::session:
-      return "sent no heartbeat within its session timeout";
-    case Timeout::revocation:
-      return "did not revoke its partitions within its rebalance timeout";
-    case Timeout::classic_join:
-      return "did not rejoin within its rebalance timeout";
-    case Timeout::classic_sync:
-      return "did not sync within its rebalance timeout";
-  }
-  return "timed out";
-}
-
-bool must_confirm_revocation(const Member& member) {
-  return member.current.state == MemberState::unrevoked_partitions && member.current.epoch != kStaticLeaveEpoch &&
-         !member.uses_classic_protocol();
-}
-
-}  // namespace
 
 const Group& GroupUpdater::group(const std::string& group_id) const {
   return store_.consumer_groups().find_or_blank(group_id);
@@ -56,7 +29,7 @@ void GroupUpdater::write(const Scope& scope, Changes changes) {
 }
 
 void GroupUpdater::replace_static_member(const Scope& scope, const std::string& old_id, const std::string& new_id) {
-  stop_timeouts(scope, old_id);
+  timeouts(scope).stop_all(old_id);
   write(scope, decide_static_replacement(group(scope.group_id), old_id, new_id));
   write(scope, decide_regex_cleanup(group(scope.group_id)));
 }
@@ -126,7 +99,7 @@ void GroupUpdater::remove_members(const Scope& scope, const std::set<std::string
     return downgrade(scope, member_ids, before.epoch(), /*keeps_targets=*/false);
   }
   for (const std::string& id : member_ids) {
-    stop_timeouts(scope, id);
+    timeouts(scope).stop_all(id);
     write(scope, decide_member_removal(id));
   }
   write(scope, decide_regex_cleanup(group(scope.group_id)));
@@ -147,49 +120,29 @@ void GroupUpdater::downgrade(const Scope& scope, const std::set<std::string>& le
 
 void GroupUpdater::restart_timeout(const Scope& scope, const std::string& member_id, Timeout kind,
                                    DurationMs duration) {
-  const coordinator::TimerName name = timer_of(scope, member_id, kind);
-  const MonotonicNs deadline = environment_.clock.monotonic() + to_ns(duration);
-  if (scope.operation.move_timer(name, deadline)) return;
-  scope.operation.set_timer(name, deadline,
-                            [this, group_id = scope.group_id, member_id, kind](coordinator::Operation& operation) {
-                              const auto image = environment_.image();
-                              on_timeout({group_id, *image, operation}, member_id, kind);
-                            });
+  timeouts(scope).restart(member_id, kind, duration);
 }
 
 void GroupUpdater::start_timeout_if_stopped(const Scope& scope, const std::string& member_id, Timeout kind,
                                             DurationMs duration) {
-  if (!scope.operation.timer_deadline(timer_of(scope, member_id, kind))) {
-    restart_timeout(scope, member_id, kind, duration);
-  }
+  timeouts(scope).start_if_stopped(member_id, kind, duration);
 }
 
 void GroupUpdater::stop_timeout(const Scope& scope, const std::string& member_id, Timeout kind) {
-  scope.operation.cancel_timer(timer_of(scope, member_id, kind));
+  scope.operation.cancel_timer({scope.group_id, static_cast<int>(kind), member_id});
 }
 
 void GroupUpdater::start_missing_timeouts(const Scope& scope) {
   const auto settings = configs::consumer_group_settings(environment_.config, scope.image, scope.group_id);
-  for (const auto& [id, member] : group(scope.group_id).members()) {
-    start_timeout_if_stopped(scope, id, Timeout::session, settings.session_timeout_ms);
-    if (must_confirm_revocation(member)) {
-      start_timeout_if_stopped(scope, id, Timeout::revocation, DurationMs{member.subscription.rebalance_timeout_ms});
-    }
-  }
+  timeouts(scope).start_missing(settings.session_timeout_ms);
 }
 
-void GroupUpdater::stop_timeouts(const Scope& scope, const std::string& member_id) {
-  for (const Timeout kind : {Timeout::session, Timeout::revocation, Timeout::classic_join, Timeout::classic_sync}) {
-    stop_timeout(scope, member_id, kind);
-  }
-}
-
-void GroupUpdater::on_timeout(const Scope& scope, const std::string& member_id, Timeout kind) {
-  // A rollback leaves timers running, so the member or its reason to hurry may be gone.
-  const Member* member = group(scope.group_id).find_member(member_id);
-  if (member == nullptr || (kind == Timeout::revocation && !must_confirm_revocation(*member))) return;
-  environment_.logger.info("group {}: removed member {} because it {}", scope.group_id, member_id, failure_of(kind));
-  remove_members(scope, {member_id});
+common::MemberTimeouts GroupUpdater::timeouts(const Scope& scope) {
+  const auto remove = [this](const std::string& group_id, const std::string& member_id, coordinator::Operation& later) {
+    remove_members({group_id, *environment_.image(), later}, {member_id});
+  };
+  return {GroupType::consumer, scope.group_id,      scope.operation, store_,
+          environment_.clock,  environment_.logger, remove};
 }
 
 }  // namespace cordwood::broker::groups::consumer

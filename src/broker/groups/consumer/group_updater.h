@@ -24,6 +24,9 @@ class Operation;
 namespace cordwood::broker::groups {
 class ClassicMembership;
 class GroupStore;
+namespace common {
+struct MemberTimeouts;
+}
 }  // namespace cordwood::broker::groups
 
 namespace cordwood::broker::groups::consumer {
@@ -90,8 +93,7 @@ class GroupUpdater {
 
  private:
   assignors::Assignor assignor_of(const Group& group, const Member* requester) const;
-  static void stop_timeouts(const Scope& scope, const std::string& member_id);
-  void on_timeout(const Scope& scope, const std::string& member_id, Timeout kind);
+  common::MemberTimeouts timeouts(const Scope& scope);
 
   GroupStore& store_;
   ClassicMembership& classic_;

@@ -1,7 +1,5 @@
 #include "broker/groups/consumer/membership.h"
 
-#include <fmt/format.h>
-
 #include <cstddef>
 #include <cstdint>
 #include <set>
@@ -12,8 +10,8 @@
 #include "broker/groups/classic/membership.h"
 #include "broker/groups/classic/responses.h"
 #include "broker/groups/committed_group.h"
+#include "broker/groups/common/admission.h"
 #include "broker/groups/consumer/classic_members.h"
-#include "broker/groups/consumer/group_table.h"
 #include "broker/groups/consumer/migration.h"
 #include "broker/groups/group_store.h"
 
@@ -24,18 +22,6 @@ using protocol::ErrorCode;
 namespace {
 
 constexpr std::int16_t kLeaveWithMemberList = 3;
-
-Rejection not_a_consumer_group(const std::string& group_id) {
-  return {ErrorCode::GROUP_ID_NOT_FOUND, fmt::format("Group {} is not a consumer group.", group_id)};
-}
-
-Rejection group_not_found(const std::string& group_id) {
-  return {ErrorCode::GROUP_ID_NOT_FOUND, fmt::format("Group {} not found.", group_id)};
-}
-
-bool is_other_type_of_group(const GroupStore& store, const std::string& group_id) {
-  return store.has_group(group_id) || store.preserved().contains(group_id);
-}
 
 // A member sends all its fields after an error or a timeout, and then needs its assignment again.
 bool is_full_heartbeat(const HeartbeatRequest& request) {
@@ -67,15 +53,15 @@ EpochBump bump_if(bool condition) {
 
 OrRejection<const Group*> find_consumer_group(const GroupStore& store, const std::string& group_id) {
   if (const Group* group = store.consumer_groups().find(group_id)) return group;
-  if (is_other_type_of_group(store, group_id)) return not_a_consumer_group(group_id);
-  return group_not_found(group_id);
+  const bool is_other_type = store.has_group(group_id) || store.preserved().contains(group_id);
+  return common::missing_group(GroupType::consumer, group_id, is_other_type);
 }
 
 OrRejection<const Group*> find_consumer_group(const GroupStore& store, const CommittedGroup& committed,
                                               const std::string& group_id) {
   if (committed.consumer() != nullptr) return committed.consumer();
-  if (committed.exists() || store.preserved().contains(group_id)) return not_a_consumer_group(group_id);
-  return group_not_found(group_id);
+  const bool is_other_type = committed.exists() || store.preserved().contains(group_id);
+  return common::missing_group(GroupType::consumer, group_id, is_other_type);
 }
 
 Membership::Membership(GroupStore& store, ClassicMembership& classic, const Environment& environment)
@@ -152,15 +138,9 @@ OrRejection<HeartbeatResponse> Membership::leave(const Scope& scope, const Heart
 
 OrRejection<std::optional<Upgrade>> Membership::plan_creation(const Scope& scope,
                                                               const HeartbeatRequest& request) const {
-  if (request.member_epoch != kJoinEpoch) {
-    if (is_other_type_of_group(store_, scope.group_id)) return not_a_consumer_group(scope.group_id);
-    return Rejection{ErrorCode::GROUP_ID_NOT_FOUND, fmt::format("Consumer group {} not found.", scope.group_id)};
-  }
   const ClassicGroup* classic = store_.find(scope.group_id);
   // As in Kafka, not even an empty share or streams group is converted.
-  if (store_.preserved().contains(scope.group_id) || (classic == nullptr && store_.has_group(scope.group_id))) {
-    return not_a_consumer_group(scope.group_id);
-  }
+  TRY(common::check_group_id(store_, GroupType::consumer, scope.group_id, request.member_epoch, classic != nullptr));
   if (classic == nullptr || classic->state() == GroupState::empty) return std::optional<Upgrade>();
   return std::optional<Upgrade>(TRY(decide_upgrade(*classic, scope.image, environment_.config)));
 }

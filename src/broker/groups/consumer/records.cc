@@ -1,20 +1,14 @@
 #include "broker/groups/consumer/records.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
-#include "broker/groups/record_framing.h"
+#include "broker/groups/common/record_types.h"
 
 namespace cordwood::broker::groups::consumer {
 namespace {
 
-using framing::read_fields;
-using framing::read_value;
-using framing::write_key;
-using framing::write_value;
-
+using Types = common::RecordTypes<Record>;
 using StoredCurrent = ConsumerGroupCurrentMemberAssignmentValue;
 using StoredTarget = ConsumerGroupTargetAssignmentMemberValue;
 using StoredPartitions = std::vector<StoredCurrent::TopicPartitions>;
@@ -31,43 +25,16 @@ StoredPartitions to_stored(const HeldPartitions& partitions) {
   return topics;
 }
 
-ByteVector write_value(const CurrentAssignment& current) {
-  return write_value(StoredCurrent{current.epoch, current.previous_epoch, static_cast<std::int8_t>(current.state),
-                                   to_stored(current.assigned), to_stored(current.revoking)});
+StoredCurrent to_stored(const CurrentAssignment& current) {
+  return {current.epoch, current.previous_epoch, static_cast<std::int8_t>(current.state), to_stored(current.assigned),
+          to_stored(current.revoking)};
 }
 
-ByteVector write_value(const Assignment& target) {
+StoredTarget to_stored(const Assignment& target) {
   StoredTarget stored;
   for (const auto& [topic_id, partitions] : target) stored.topic_partitions.push_back({topic_id, partitions});
-  return write_value(stored);
+  return stored;
 }
-
-struct KeyWriter {
-  const std::string& group;
-
-  ByteVector operator()(const GroupEpochChange&) const { return write_key(ConsumerGroupMetadataKey{group}); }
-  ByteVector operator()(const LegacyTopicsChange&) const { return write_key(ConsumerGroupPartitionMetadataKey{group}); }
-  ByteVector operator()(const AssignmentEpochChange&) const {
-    return write_key(ConsumerGroupTargetAssignmentMetadataKey{group});
-  }
-  ByteVector operator()(const SubscriptionChange& change) const {
-    return write_key(ConsumerGroupMemberMetadataKey{group, change.member_id});
-  }
-  ByteVector operator()(const TargetChange& change) const {
-    return write_key(ConsumerGroupTargetAssignmentMemberKey{group, change.member_id});
-  }
-  ByteVector operator()(const CurrentChange& change) const {
-    return write_key(ConsumerGroupCurrentMemberAssignmentKey{group, change.member_id});
-  }
-  ByteVector operator()(const RegexChange& change) const {
-    return write_key(ConsumerGroupRegularExpressionKey{group, change.regex});
-  }
-};
-
-struct ValueWriter {
-  ByteVector operator()(const LegacyTopicsChange&) const { return write_value(ConsumerGroupPartitionMetadataValue{}); }
-  ByteVector operator()(const auto& change) const { return write_value(*change.value); }
-};
 
 struct HasValue {
   bool operator()(const LegacyTopicsChange& change) const { return change.has_value; }
@@ -105,34 +72,43 @@ Assignment from_stored(const StoredTarget& stored) {
   return to_assignment(partitions);
 }
 
-Result<Record> read_subscription_record(BytesView key_bytes, std::optional<BytesView> value_bytes) {
-  auto key = TRY(read_fields<ConsumerGroupMemberMetadataKey>(key_bytes));
-  auto value = TRY(read_value<Subscription>(value_bytes));
-  if (value) normalize(value->subscribed_topic_names);
-  return Record{std::move(key.group_id), SubscriptionChange{std::move(key.member_id), std::move(value)}};
+Subscription from_stored(const Subscription& stored) {
+  Subscription sorted = stored;
+  normalize(sorted.subscribed_topic_names);
+  return sorted;
 }
 
-template <class MemberChange, class Key, class Stored>
-Result<Record> read_assignment_record(BytesView key_bytes, std::optional<BytesView> value_bytes) {
-  auto key = TRY(read_fields<Key>(key_bytes));
-  const auto stored = TRY(read_value<Stored>(value_bytes));
-  MemberChange change{std::move(key.member_id), std::nullopt};
-  if (stored) change.value = from_stored(*stored);
-  return Record{std::move(key.group_id), std::move(change)};
+RegexResolution from_stored(const RegexResolution& stored) {
+  RegexResolution sorted = stored;
+  normalize(sorted.topics);
+  return sorted;
 }
 
-template <class EpochChange, class Key, class Value>
-Result<Record> read_epoch_record(BytesView key_bytes, std::optional<BytesView> value_bytes) {
-  auto key = TRY(read_fields<Key>(key_bytes));
-  const auto value = TRY(read_value<Value>(value_bytes));
-  return Record{std::move(key.group_id), EpochChange{value}};
+// The value of this record is never read.
+Types::Entry legacy_topics_entry() {
+  using Key = ConsumerGroupPartitionMetadataKey;
+  return {Key::kRecordId, Change(LegacyTopicsChange{}).index(),
+          [](const Record& record) { return framing::write_key(Key{record.group}); },
+          [](const Record& /*record*/) { return framing::write_value(ConsumerGroupPartitionMetadataValue{}); },
+          [](BytesView key, std::optional<BytesView> value) -> Result<Record> {
+            Key fields = TRY(framing::read_fields<Key>(key));
+            return Record{std::move(fields.group_id), LegacyTopicsChange{value.has_value()}};
+          }};
 }
 
-Result<Record> read_regex_record(BytesView key_bytes, std::optional<BytesView> value_bytes) {
-  auto key = TRY(read_fields<ConsumerGroupRegularExpressionKey>(key_bytes));
-  auto value = TRY(read_value<RegexResolution>(value_bytes));
-  if (value) normalize(value->topics);
-  return Record{std::move(key.group_id), RegexChange{std::move(key.regular_expression), std::move(value)}};
+const Types& record_types() {
+  static const Types kTypes(
+      GroupType::consumer,
+      {
+          Types::entry<GroupEpochChange, ConsumerGroupMetadataKey, GroupEpoch>(),
+          legacy_topics_entry(),
+          Types::entry<AssignmentEpochChange, ConsumerGroupTargetAssignmentMetadataKey, AssignmentEpoch>(),
+          Types::entry<SubscriptionChange, ConsumerGroupMemberMetadataKey, Subscription>(from_stored),
+          Types::entry<TargetChange, ConsumerGroupTargetAssignmentMemberKey, StoredTarget>(from_stored, to_stored),
+          Types::entry<CurrentChange, ConsumerGroupCurrentMemberAssignmentKey, StoredCurrent>(from_stored, to_stored),
+          Types::entry<RegexChange, ConsumerGroupRegularExpressionKey, RegexResolution>(from_stored),
+      });
+  return kTypes;
 }
 
 }  // namespace
@@ -142,42 +118,19 @@ bool Record::is_tombstone() const {
 }
 
 bool is_consumer_key_type(std::int16_t type) {
-  return (type >= ConsumerGroupMetadataKey::kRecordId && type <= ConsumerGroupCurrentMemberAssignmentKey::kRecordId) ||
-         type == ConsumerGroupRegularExpressionKey::kRecordId;
+  return record_types().has_key_type(type);
 }
 
 ByteVector encode_key(const Record& record) {
-  return std::visit(KeyWriter{record.group}, record.change);
+  return record_types().encode_key(record);
 }
 
 std::optional<ByteVector> encode_value(const Record& record) {
-  if (record.is_tombstone()) return std::nullopt;
-  return std::visit(ValueWriter{}, record.change);
+  return record_types().encode_value(record);
 }
 
 Result<Record> decode_record(BytesView key, std::optional<BytesView> value) {
-  const std::int16_t type = TRY(framing::read_key_type(key));
-  switch (type) {
-    case ConsumerGroupMetadataKey::kRecordId:
-      return read_epoch_record<GroupEpochChange, ConsumerGroupMetadataKey, GroupEpoch>(key, value);
-    case ConsumerGroupPartitionMetadataKey::kRecordId: {
-      auto fields = TRY(read_fields<ConsumerGroupPartitionMetadataKey>(key));
-      return Record{std::move(fields.group_id), LegacyTopicsChange{value.has_value()}};
-    }
-    case ConsumerGroupMemberMetadataKey::kRecordId:
-      return read_subscription_record(key, value);
-    case ConsumerGroupTargetAssignmentMetadataKey::kRecordId:
-      return read_epoch_record<AssignmentEpochChange, ConsumerGroupTargetAssignmentMetadataKey, AssignmentEpoch>(key,
-                                                                                                                 value);
-    case ConsumerGroupTargetAssignmentMemberKey::kRecordId:
-      return read_assignment_record<TargetChange, ConsumerGroupTargetAssignmentMemberKey, StoredTarget>(key, value);
-    case ConsumerGroupCurrentMemberAssignmentKey::kRecordId:
-      return read_assignment_record<CurrentChange, ConsumerGroupCurrentMemberAssignmentKey, StoredCurrent>(key, value);
-    case ConsumerGroupRegularExpressionKey::kRecordId:
-      return read_regex_record(key, value);
-    default:
-      return Error{Errc::unsupported, fmt::format("key type {} does not belong to a consumer group", type)};
-  }
+  return record_types().decode(key, value);
 }
 
 void normalize(std::vector<std::string>& names) {

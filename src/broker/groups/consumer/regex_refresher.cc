@@ -1,6 +1,5 @@
 #include "broker/groups/consumer/regex_refresher.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "broker/coordinator/operation.h"
@@ -18,9 +17,8 @@ void RegexRefresher::refresh_if_due(const std::string& group_id, const std::shar
                                     const TopicFilter& may_describe, coordinator::Operation& operation) {
   const Group& group = updater_.group(group_id);
   if (group.regex_subscribers().empty() || refreshing_.contains(group_id)) return;
-  notice_new_topics(*image);
   const TimestampMs now = environment_.clock.now();
-  if (!is_due(group, now)) return;
+  if (!is_due(group, *image, now)) return;
 
   refreshing_.insert(group_id);
   std::vector<std::string> regexes;
@@ -39,24 +37,16 @@ void RegexRefresher::refresh_if_due(const std::string& group_id, const std::shar
   });
 }
 
-void RegexRefresher::notice_new_topics(const metadata::Image& image) {
-  if (seen_offset_ == image.next_offset) return;
-  std::vector<Uuid> topics;
-  for (const auto& [id, topic] : image.topics_by_id) topics.push_back(id);
-  if (!seen_offset_ || !std::ranges::includes(seen_topics_, topics))
-    version_with_new_topics_ = metadata_version_of(image);
-  seen_offset_ = image.next_offset;
-  seen_topics_ = std::move(topics);
-}
-
-bool RegexRefresher::is_due(const Group& group, TimestampMs now) const {
+bool RegexRefresher::is_due(const Group& group, const metadata::Image& image, TimestampMs now) const {
   if (group.resolutions().empty()) return true;
   // All expressions of a group are resolved together, so any one tells when that was.
   const RegexResolution& last = group.resolutions().begin()->second;
   const TimestampMs resolved_at{last.timestamp};
   if (resolved_at > now) return true;  // the wall clock has stepped back
   if (resolved_at >= now - kMinInterval) return false;
-  return group.resolutions().size() != group.regex_subscribers().size() || last.version < version_with_new_topics_ ||
+  const std::int64_t newest =
+      environment_.regex_resolver->version_with_new_topics().value_or(metadata_version_of(image));
+  return group.resolutions().size() != group.regex_subscribers().size() || last.version < newest ||
          resolved_at < now - environment_.config.group_consumer_regex_refresh_interval_ms;
 }
 

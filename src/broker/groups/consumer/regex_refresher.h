@@ -6,15 +6,12 @@
 // Thread safety: none; the shard's lock guards it. It must live as long as its shard is loaded.
 #pragma once
 
-#include <cstdint>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "base/types.h"
-#include "base/uuid.h"
 #include "broker/groups/consumer/environment.h"
 #include "broker/groups/consumer/group_updater.h"
 #include "broker/groups/consumer/regex_resolver.h"
@@ -34,20 +31,13 @@ class RegexRefresher {
                       const TopicFilter& may_describe, coordinator::Operation& operation);
 
  private:
-  void notice_new_topics(const metadata::Image& image);
-  bool is_due(const Group& group, TimestampMs now) const;
+  bool is_due(const Group& group, const metadata::Image& image, TimestampMs now) const;
   // `stamp` has the version and the timestamp for the results.
   void store_results(const Scope& scope, std::vector<RegexMatches> results, const RegexResolution& stamp);
 
   GroupUpdater& updater_;
   const Environment& environment_;
   std::set<std::string> refreshing_;  // group ids
-
-  // The last image that a group with an expression has seen, and its sorted topic ids.
-  std::optional<Offset> seen_offset_;
-  std::vector<Uuid> seen_topics_;
-  // A resolution with a lower version may lack a topic.
-  std::int64_t version_with_new_topics_ = 0;
 };
 
 }  // namespace cordwood::broker::groups::consumer

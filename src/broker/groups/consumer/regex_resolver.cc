@@ -42,6 +42,16 @@ void RegexResolver::resolve(std::vector<std::string> regexes, std::shared_ptr<co
       std::make_shared<Job>(Job{std::move(regexes), std::move(image), std::move(may_describe), std::move(done), {}}));
 }
 
+std::optional<std::int64_t> RegexResolver::version_with_new_topics() const {
+  const MutexLock lock(mu_);
+  return version_with_new_topics_;
+}
+
+void RegexResolver::set_version_with_new_topics(std::int64_t version) {
+  const MutexLock lock(mu_);
+  version_with_new_topics_ = version;
+}
+
 void RegexResolver::continue_job(const std::shared_ptr<Job>& job) {
   if (job->remaining.empty()) {
     --job_count_;

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -49,6 +50,11 @@ class RegexResolver : public std::enable_shared_from_this<RegexResolver> {
   void resolve(std::vector<std::string> regexes, std::shared_ptr<const metadata::Image> image, TopicFilter may_describe,
                Done done);
 
+  // The version of the metadata in which a topic was last created. An older result may lack that topic. It is absent
+  // unless a group coordinator sets it.
+  std::optional<std::int64_t> version_with_new_topics() const;
+  void set_version_with_new_topics(std::int64_t version);
+
  private:
   struct Job;
 
@@ -61,7 +67,8 @@ class RegexResolver : public std::enable_shared_from_this<RegexResolver> {
   Executor& timers_;
   IoPool& pool_;
   std::atomic<std::size_t> job_count_ = 0;
-  Mutex mu_;
+  mutable Mutex mu_;
+  std::optional<std::int64_t> version_with_new_topics_ GUARDED_BY(mu_);
   std::optional<MonotonicNs> next_slow_turn_ GUARDED_BY(mu_);
 };
 

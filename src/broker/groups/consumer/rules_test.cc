@@ -5,9 +5,9 @@
 #include <memory>
 #include <string>
 
+#include "broker/groups/common/offset_rules.h"
 #include "broker/groups/consumer/admission.h"
 #include "broker/groups/consumer/decisions.h"
-#include "broker/groups/consumer/offset_rules.h"
 #include "broker/groups/consumer/reconciliation.h"
 
 namespace cordwood::broker::groups::consumer::rules_test {

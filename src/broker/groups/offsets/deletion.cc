@@ -56,21 +56,12 @@ bool expire_group_offsets(const GroupStore& store, const std::string& id, IsExpi
   return !keeps_offsets;
 }
 
-// Returns the tombstones for the committed and pending offsets for which `is_deleted(topic, offset)` holds.
-template <class IsDeleted>
-std::vector<StoreRecord> tombstones_of_offsets_if(const GroupStore& store, IsDeleted is_deleted) {
-  std::set<std::pair<std::string, TopicPartition>> deleted;
-  const auto consider = [&](const std::string& id, const TopicPartition& partition, const CommittedOffset& offset) {
-    if (is_deleted(partition.topic, offset)) deleted.emplace(id, partition);
-  };
-  for (const auto& [id, offsets] : store.offsets().all()) {
-    for (const auto& [partition, offset] : offsets) consider(id, partition, offset);
-  }
-  for (const auto& [id, offsets] : store.offsets().all_pending()) {
-    for (const auto& [key, pending] : offsets) consider(id, key.first, pending.offset);
-  }
+// The keys of offsets. A partition may have a committed offset and several pending ones, but takes one tombstone.
+using OffsetKeys = std::set<std::pair<std::string, TopicPartition>>;
+
+std::vector<StoreRecord> tombstones_of_offsets(const OffsetKeys& keys) {
   std::vector<StoreRecord> records;
-  for (const auto& [id, partition] : deleted) records.emplace_back(OffsetRecord{id, partition, std::nullopt});
+  for (const auto& [id, partition] : keys) records.emplace_back(OffsetRecord{id, partition, std::nullopt});
   return records;
 }
 
@@ -125,20 +116,28 @@ bool is_outdated(const CommittedOffset& offset, const metadata::TopicState* curr
 
 std::vector<StoreRecord> decide_topic_deletion(const GroupStore& store, const std::set<std::string>& topics,
                                                const metadata::Image& image) {
-  return tombstones_of_offsets_if(store, [&](const std::string& topic, const CommittedOffset& offset) {
-    if (!topics.contains(topic)) return false;
+  OffsetKeys keys;
+  for (const std::string& topic : topics) {
     const auto successor = image.topic(topic);
-    return !successor || successor->id != offset.topic_id;
-  });
+    store.offsets().visit_topic(topic, [&](const auto& group, const auto& partition, const CommittedOffset& offset) {
+      if (!successor || successor->id != offset.topic_id) keys.emplace(group, partition);
+    });
+  }
+  return tombstones_of_offsets(keys);
 }
 
 std::vector<StoreRecord> decide_missed_topic_deletions(const GroupStore& store, const DeletedTopics& deleted,
                                                        const metadata::Image& image) {
-  return tombstones_of_offsets_if(store, [&](const std::string& topic, const CommittedOffset& offset) {
-    if (const auto current = image.topic(topic)) return is_outdated(offset, current.get());
+  OffsetKeys keys;
+  for (const auto& [topic, groups] : store.offsets().groups_by_topic().all()) {
+    const auto current = image.topic(topic);
     const std::optional<Uuid> deleted_id = deleted.find(topic);
-    return deleted_id && (offset.topic_id == Uuid() || *deleted_id == offset.topic_id);
-  });
+    store.offsets().visit_topic(topic, [&](const auto& group, const auto& partition, const CommittedOffset& offset) {
+      const bool was_seen_deleted = deleted_id && (offset.topic_id == Uuid() || *deleted_id == offset.topic_id);
+      if (current ? is_outdated(offset, current.get()) : was_seen_deleted) keys.emplace(group, partition);
+    });
+  }
+  return tombstones_of_offsets(keys);
 }
 
 std::vector<StoreRecord> decide_expiry(const GroupStore& store, TimestampMs now, DurationMs retention) {

@@ -4,9 +4,8 @@
 #include <type_traits>
 #include <utility>
 
-#include "broker/groups/consumer/offset_rules.h"
+#include "broker/groups/common/offset_rules.h"
 #include "broker/groups/group_store.h"
-#include "broker/groups/streams/offset_rules.h"
 
 namespace cordwood::broker::groups {
 
@@ -114,28 +113,14 @@ ErrorCode check_classic_committer(const Group& group, const OffsetCommit& commit
   return awaits_assignment && !commit.is_transactional ? ErrorCode::REBALANCE_IN_PROGRESS : ErrorCode::NONE;
 }
 
-consumer::Committer committer_of(const OffsetCommit& commit) {
-  return {commit.member_id, commit.generation, commit.instance_id.has_value(), commit.is_transactional, commit.version};
-}
-
-ErrorCode check_consumer_committer(const consumer::Group& group, const OffsetCommit& commit) {
-  const consumer::Committer committer = committer_of(commit);
-  ErrorCode error = consumer::check_offset_commit(group, committer);
+// `topic_of(record)` is the topic as the type of group knows it, by id or by name.
+ErrorCode check_member_commit(const auto& group, const OffsetCommit& commit, const auto& topic_of) {
+  const consumer::Committer committer{commit.member_id, commit.generation, commit.instance_id.has_value(),
+                                      commit.is_transactional, commit.version};
+  ErrorCode error = check_offset_commit(group, committer);
   for (const OffsetRecord& record : commit.records) {
     if (error != ErrorCode::NONE) break;
-    error =
-        consumer::check_committed_partition(group, committer, record.value->topic_id, record.partition.partition.value);
-  }
-  return error;
-}
-
-ErrorCode check_streams_committer(const streams::Group& group, const OffsetCommit& commit) {
-  const consumer::Committer committer = committer_of(commit);
-  ErrorCode error = streams::check_offset_commit(group, committer);
-  for (const OffsetRecord& record : commit.records) {
-    if (error != ErrorCode::NONE) break;
-    error =
-        streams::check_committed_partition(group, committer, record.partition.topic, record.partition.partition.value);
+    error = check_committed_partition(group, committer, topic_of(record), record.partition.partition.value);
   }
   return error;
 }
@@ -164,10 +149,11 @@ CommitDecision<protocol::TxnOffsetCommitResponse> decide_committed_partitions(
 ErrorCode check_committer(const GroupStore& store, const OffsetCommit& commit) {
   if (const Group* group = store.find(commit.group_id)) return check_classic_committer(*group, commit);
   if (const consumer::Group* group = store.consumer_groups().find(commit.group_id)) {
-    return check_consumer_committer(*group, commit);
+    return check_member_commit(*group, commit, [](const OffsetRecord& record) { return record.value->topic_id; });
   }
   if (const streams::Group* group = store.streams_groups().find(commit.group_id)) {
-    return check_streams_committer(*group, commit);
+    return check_member_commit(*group, commit,
+                               [](const OffsetRecord& record) -> auto& { return record.partition.topic; });
   }
   // As in Kafka, a share group has no committed offsets.
   if (store.share_groups().find(commit.group_id) != nullptr) return ErrorCode::GROUP_ID_NOT_FOUND;

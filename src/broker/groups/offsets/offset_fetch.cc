@@ -6,10 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "broker/groups/consumer/offset_rules.h"
+#include "broker/groups/common/offset_rules.h"
 #include "broker/groups/group_store.h"
 #include "broker/groups/offsets/deletion.h"
-#include "broker/groups/streams/offset_rules.h"
 
 namespace cordwood::broker::groups {
 

@@ -26,8 +26,12 @@ std::optional<Value> exchange_in_group(Outer& by_group, const std::string& group
   return previous;
 }
 
+TopicPartition first_partition_of(const std::string& topic) {
+  return {topic, PartitionId{std::numeric_limits<std::int32_t>::min()}};
+}
+
 // Returns the first pending offset of `partition`, or that of a later partition.
-auto first_pending_of(const OffsetStore::PendingOffsets& pending, const TopicPartition& partition) {
+auto first_pending_of(auto& pending, const TopicPartition& partition) {
   return pending.lower_bound({partition, std::numeric_limits<std::int64_t>::min()});
 }
 
@@ -35,6 +39,23 @@ bool has_pending_offset(const OffsetStore::PendingOffsets& pending, const TopicP
   if (pending.empty()) return false;
   const auto first = first_pending_of(pending, partition);
   return first != pending.end() && first->first.first == partition;
+}
+
+// Calls `visit(partition, offset)` for the offsets of one group in one topic. `by_group` holds committed offsets and
+// `pending` those of transactions.
+void visit_offsets_in_topic(auto& by_group, auto& pending, const std::string& group, const std::string& topic,
+                            const auto& visit) {
+  const TopicPartition first = first_partition_of(topic);
+  if (const auto found = by_group.find(group); found != by_group.end()) {
+    auto entry = found->second.lower_bound(first);
+    for (; entry != found->second.end() && entry->first.topic == topic; ++entry) visit(entry->first, entry->second);
+  }
+  if (const auto found = pending.find(group); found != pending.end()) {
+    auto entry = first_pending_of(found->second, first);
+    for (; entry != found->second.end() && entry->first.first.topic == topic; ++entry) {
+      visit(entry->first.first, entry->second.offset);
+    }
+  }
 }
 
 }  // namespace
@@ -83,11 +104,10 @@ void OffsetStore::assume_topic_ids(const std::map<std::string, Uuid>& ids) {
     if (offset.topic_id != Uuid()) return;
     if (const auto found = ids.find(partition.topic); found != ids.end()) offset.topic_id = found->second;
   };
-  for (auto& [group, offsets] : by_group_) {
-    for (auto& [partition, offset] : offsets) assume(partition, offset);
-  }
-  for (auto& [group, offsets] : pending_) {
-    for (auto& [key, pending] : offsets) assume(key.first, pending.offset);
+  for (const auto& [topic, id] : ids) {
+    for (const std::string& group : by_topic_.groups_of(topic)) {
+      visit_offsets_in_topic(by_group_, pending_, group, topic, assume);
+    }
   }
   for (UncommittedChange& change : uncommitted_) {
     if (change.previous) assume(change.partition, *change.previous);
@@ -122,7 +142,10 @@ const OffsetStore::PendingOffset& OffsetStore::pending_at(std::int64_t producer_
 
 std::optional<StoredOffset> OffsetStore::exchange_committed(const std::string& group, const TopicPartition& partition,
                                                             std::optional<StoredOffset> offset) {
-  return exchange_in_group(by_group_, group, partition, std::move(offset));
+  const bool has_value = offset.has_value();
+  std::optional<StoredOffset> previous = exchange_in_group(by_group_, group, partition, std::move(offset));
+  if (previous.has_value() != has_value) update_index(group, partition.topic);
+  return previous;
 }
 
 std::optional<OffsetStore::PendingOffset> OffsetStore::exchange_pending(std::int64_t producer_id, const OffsetKey& key,
@@ -134,7 +157,29 @@ std::optional<OffsetStore::PendingOffset> OffsetStore::exchange_pending(std::int
     keys->second.erase(key);
     if (keys->second.empty()) pending_keys_.erase(keys);
   }
-  return exchange_in_group(pending_, key.first, std::pair(key.second, producer_id), std::move(offset));
+  auto previous = exchange_in_group(pending_, key.first, std::pair(key.second, producer_id), std::move(offset));
+  update_index(key.first, key.second.topic);
+  return previous;
+}
+
+void OffsetStore::update_index(const std::string& group, const std::string& topic) {
+  const TopicPartition first = first_partition_of(topic);
+  const GroupOffsets& offsets = of_group(group);
+  const PendingOffsets& pending = pending_of_group(group);
+  const auto next = offsets.lower_bound(first);
+  const auto next_pending = first_pending_of(pending, first);
+  if ((next != offsets.end() && next->first.topic == topic) ||
+      (next_pending != pending.end() && next_pending->first.first.topic == topic)) {
+    by_topic_.add(topic, group);
+  } else {
+    by_topic_.remove(topic, group);
+  }
+}
+
+void OffsetStore::visit_topic(const std::string& topic, const Visitor& visit) const {
+  for (const std::string& group : by_topic_.groups_of(topic)) {
+    visit_offsets_in_topic(by_group_, pending_, group, topic, std::bind_front(std::cref(visit), std::cref(group)));
+  }
 }
 
 const OffsetStore::GroupOffsets& OffsetStore::of_group(std::string_view group) const {

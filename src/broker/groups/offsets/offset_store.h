@@ -20,6 +20,7 @@
 
 #include "base/types.h"
 #include "broker/coordinator/journal.h"
+#include "broker/groups/common/detail/topic_index.h"
 #include "broker/groups/offsets/committed_offset.h"
 #include "broker/replication/marker_channel.h"
 
@@ -57,6 +58,11 @@ class OffsetStore {
   const ByGroup<PendingOffsets>& all_pending() const { return pending_; }
   const PendingOffsets& pending_of_group(std::string_view group) const;
   bool is_pending(std::string_view group, const TopicPartition& partition) const;
+  // The groups that have a committed or a pending offset in each topic.
+  const common::TopicIndex<std::string>& groups_by_topic() const { return by_topic_; }
+  // Calls `visit(group, partition, offset)` for the committed and the pending offsets of one topic.
+  using Visitor = std::function<void(const std::string& group, const TopicPartition&, const CommittedOffset&)>;
+  void visit_topic(const std::string& topic, const Visitor& visit) const;
 
   // A group's offsets without the writes that the high watermark has not passed, which a failover could take back.
   // It is valid until the store changes.
@@ -95,9 +101,12 @@ class OffsetStore {
                                                  std::optional<StoredOffset> offset);
   std::optional<PendingOffset> exchange_pending(std::int64_t producer_id, const OffsetKey& key,
                                                 std::optional<PendingOffset> offset);
+  // Call it after an offset of the group in this topic was added or deleted.
+  void update_index(const std::string& group, const std::string& topic);
 
   ByGroup<GroupOffsets> by_group_;
   ByGroup<PendingOffsets> pending_;
+  common::TopicIndex<std::string> by_topic_;
   std::map<std::int64_t, std::set<OffsetKey>> pending_keys_;  // by producer id; holds no empty sets
   std::list<UncommittedChange> uncommitted_;                  // oldest first
   std::uint64_t last_sequence_ = 0;

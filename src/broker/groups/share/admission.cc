@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "base/text/strings.h"
+#include "broker/groups/common/admission.h"
 #include "broker/groups/group_store.h"
 
 namespace cordwood::broker::groups::share {
@@ -13,18 +13,8 @@ namespace {
 
 constexpr std::size_t kMaxMemberIdLength = 36;
 
-Rejection invalid_request(const char* message) {
-  return {ErrorCode::INVALID_REQUEST, message};
-}
-
 OrRejection<void> check_member_epoch(const CurrentAssignment& current, std::int32_t epoch) {
-  if (epoch > current.epoch) {
-    return Rejection{
-        ErrorCode::FENCED_MEMBER_EPOCH,
-        fmt::format("The share group member has a greater member epoch ({}) than the one known by the group "
-                    "coordinator ({}). The member must abandon all its partitions and rejoin.",
-                    epoch, current.epoch)};
-  }
+  if (epoch > current.epoch) return common::fenced_epoch(GroupType::share, epoch, current.epoch);
   if (epoch < current.epoch && epoch != current.previous_epoch) {
     return Rejection{
         ErrorCode::FENCED_MEMBER_EPOCH,
@@ -39,10 +29,7 @@ OrRejection<void> check_member_epoch(const CurrentAssignment& current, std::int3
 }  // namespace
 
 HeartbeatResponse to_heartbeat_response(const Rejection& rejection) {
-  HeartbeatResponse response;
-  response.error_code = rejection.code;
-  if (!rejection.message.empty()) response.error_message = rejection.message;
-  return response;
+  return common::rejected<HeartbeatResponse>(rejection);
 }
 
 bool is_valid_member_id(std::string_view member_id) {
@@ -56,36 +43,27 @@ bool is_valid_member_id(std::string_view member_id) {
 }
 
 OrRejection<void> validate_heartbeat(const HeartbeatRequest& request) {
-  if (java_trimmed(request.member_id).empty()) return invalid_request("MemberId can't be empty.");
-  if (java_trimmed(request.group_id).empty()) return invalid_request("GroupId can't be empty.");
-  if (request.rack_id && java_trimmed(*request.rack_id).empty()) return invalid_request("RackId can't be empty.");
-  if (request.member_epoch < kLeaveEpoch) return invalid_request("MemberEpoch is invalid.");
+  TRY(common::require_ids({request.group_id, request.member_id, std::nullopt}, request.rack_id));
+  TRY(common::require(request.member_epoch >= kLeaveEpoch, "MemberEpoch is invalid."));
   const bool names_topics = request.subscribed_topic_names && !request.subscribed_topic_names->empty();
-  if (request.member_epoch == kJoinEpoch && !names_topics) {
-    return invalid_request("SubscribedTopicNames must be set in first request.");
-  }
-  return {};
+  return common::require(request.member_epoch != kJoinEpoch || names_topics,
+                         "SubscribedTopicNames must be set in first request.");
 }
 
 OrRejection<void> admit_heartbeat(const Group& group, const HeartbeatRequest& request, std::size_t max_size) {
   const Member* member = group.find_member(request.member_id);
   const bool leaves = request.member_epoch == kLeaveEpoch;
   if (member == nullptr && !leaves && group.members().size() >= max_size) {
-    return Rejection{ErrorCode::GROUP_MAX_SIZE_REACHED,
-                     fmt::format("The share group has reached its maximum capacity of {} members.", max_size)};
+    return common::full_group(GroupType::share, max_size);
   }
   if (request.member_epoch == kJoinEpoch) return {};
-  if (member == nullptr) {
-    return Rejection{ErrorCode::UNKNOWN_MEMBER_ID,
-                     fmt::format("Member {} is not a member of group {}.", request.member_id, request.group_id)};
-  }
+  if (member == nullptr) return common::unknown_member(request.group_id, request.member_id);
   if (leaves) return {};
   return check_member_epoch(member->current, request.member_epoch);
 }
 
 Rejection missing_group(const std::string& group_id, bool is_other_type) {
-  return {ErrorCode::GROUP_ID_NOT_FOUND, is_other_type ? fmt::format("Group {} is not a share group.", group_id)
-                                                       : fmt::format("Group {} not found.", group_id)};
+  return common::missing_group(GroupType::share, group_id, is_other_type);
 }
 
 bool is_other_type(const GroupStore& store, const std::string& group_id) {

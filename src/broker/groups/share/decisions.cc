@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/groups/common/targets.h"
 #include "broker/groups/consumer/metadata_hash.h"
 #include "broker/groups/share/simple_assignor.h"
 #include "broker/share_state/partition_state.h"
@@ -80,24 +81,13 @@ Changes decide_next_epoch(const Group& group, std::int64_t metadata_hash) {
 }
 
 bool is_assignment_due(const Group& group, DurationMs assignment_interval, TimestampMs now) {
-  if (group.assignment_epoch() >= group.epoch()) return false;
-  const std::optional<TimestampMs> last = group.assigned_at();
-  // A wall clock that has stepped back must not hold up the group.
-  return !last || *last <= now - assignment_interval || *last > now;
+  return group.assignment_epoch() < group.epoch() &&
+         common::has_interval_passed(group.assigned_at(), assignment_interval, now);
 }
 
 Changes decide_targets(const Group& group, const metadata::Image& image, TimestampMs now) {
-  std::vector<Assignment> targets = run_simple_assignor(group, image);
-  Changes changes;
-  auto target = targets.begin();
-  for (const auto& [id, member] : group.members()) {
-    if (!member.has_target_record || member.target != *target) {
-      changes.emplace_back(TargetChange{id, std::move(*target)});
-    }
-    ++target;
-  }
-  changes.emplace_back(AssignmentEpochChange{AssignmentEpoch{group.epoch(), now.value}});
-  return changes;
+  return common::target_changes<Changes, TargetChange, AssignmentEpochChange>(group, run_simple_assignor(group, image),
+                                                                              now);
 }
 
 CurrentAssignment reconcile(const Group& group, const Member& member, const metadata::Image& image) {

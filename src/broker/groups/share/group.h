@@ -1,9 +1,8 @@
 // The durable state of one share group (KIP-932) in the group coordinator. Only apply() changes it.
 //
-// The epochs are those of a consumer group (consumer/group.h). Several members may fetch from one partition, so a
-// member takes its whole target with its next heartbeat. The group has no committed offsets: the share coordinator
-// stores its progress. It never expires. The state depends only on the last record of each key, not on their order, so
-// a compacted log replays to the same. Thread safety: none; the shard's lock guards it.
+// common/detail/group_core.h explains its epochs. Several members may fetch from one partition, so a member takes its
+// whole target with its next heartbeat. The group has no committed offsets: the share coordinator stores its progress.
+// It never expires. Thread safety: none; the shard's lock guards it.
 #pragma once
 
 #include <cstddef>
@@ -15,6 +14,7 @@
 #include <string_view>
 
 #include "base/types.h"
+#include "broker/groups/common/detail/group_core.h"
 #include "broker/groups/share/records.h"
 
 namespace cordwood::broker::groups::share {
@@ -42,19 +42,19 @@ class Group {
   // Returns the change that undoes `change`. It never visits the other members.
   Change apply(const Change& change);
   // A group exists as long as one of its keys has a value.
-  bool has_records() const;
+  bool has_records() const { return core_.has_records() || has_state_partitions_record_; }
 
-  std::int32_t epoch() const { return epoch_ ? epoch_->epoch : kInitialEpoch; }
-  std::int64_t metadata_hash() const { return epoch_ ? epoch_->metadata_hash : 0; }
-  std::int32_t assignment_epoch() const { return assignment_ ? assignment_->assignment_epoch : kInitialEpoch; }
+  std::int32_t epoch() const { return core_.epoch(); }
+  std::int64_t metadata_hash() const { return core_.metadata_hash(); }
+  std::int32_t assignment_epoch() const { return core_.assignment_epoch(); }
   // When the targets were last computed. Absent for a group that is new or has been empty since then.
-  std::optional<TimestampMs> assigned_at() const;
+  std::optional<TimestampMs> assigned_at() const { return core_.assigned_at(); }
 
   const char* state_name() const { return is_empty() ? "Empty" : "Stable"; }
-  bool is_empty() const { return members_.empty(); }
+  bool is_empty() const { return members().empty(); }
 
-  const ByName<Member>& members() const { return members_; }
-  const Member* find_member(std::string_view member_id) const;  // or null
+  const ByName<Member>& members() const { return core_.members(); }
+  const Member* find_member(std::string_view member_id) const { return core_.find_member(member_id); }  // or null
 
   // The number of subscribers of each topic. The topics need not exist.
   const ByName<std::size_t>& subscribed_topics() const { return topics_; }
@@ -74,21 +74,7 @@ class Group {
   bool operator==(const Group& other) const;
 
  private:
-  // As in Kafka, so that the first member of a new group gets epoch 2.
-  static constexpr std::int32_t kInitialEpoch = 1;
-
-  Change apply_change(const GroupEpochChange& change);
-  Change apply_change(const AssignmentEpochChange& change);
-  Change apply_change(const SubscriptionChange& change);
-  Change apply_change(const TargetChange& change);
-  Change apply_change(const CurrentChange& change);
-  Change apply_change(const StatePartitionsChange& change);
-
-  void erase_if_without_records(ByName<Member>::iterator member);
-
-  std::optional<GroupEpoch> epoch_;
-  std::optional<AssignmentEpoch> assignment_;
-  ByName<Member> members_;
+  common::GroupCore<GroupEpoch, AssignmentEpoch, Member> core_;
   StatePartitions state_partitions_;
   bool has_state_partitions_record_ = false;
 

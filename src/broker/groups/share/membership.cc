@@ -1,32 +1,19 @@
 #include "broker/groups/share/membership.h"
 
-#include <fmt/format.h>
-
 #include <cstddef>
 #include <utility>
 
 #include "base/metrics/registry.h"
 #include "broker/configs/groups/share_group_settings.h"
 #include "broker/coordinator/operation.h"
+#include "broker/groups/common/admission.h"
+#include "broker/groups/common/member_timeouts.h"
 #include "broker/groups/group_store.h"
 #include "broker/groups/share/admission.h"
 #include "broker/groups/share/decisions.h"
 
 namespace cordwood::broker::groups::share {
 namespace {
-
-coordinator::TimerName session_timer_of(const Scope& scope, const std::string& member_id) {
-  return {scope.group_id, static_cast<int>(Timer::session), member_id};
-}
-
-// Fails unless the id names a share group, or the request may create one.
-OrRejection<void> check_group_exists(const GroupStore& store, const HeartbeatRequest& request) {
-  if (store.share_groups().find(request.group_id) != nullptr) return {};
-  const bool is_taken = is_other_type(store, request.group_id);
-  if (is_taken || request.member_epoch == kLeaveEpoch) return missing_group(request.group_id, is_taken);
-  if (request.member_epoch == kJoinEpoch) return {};
-  return Rejection{protocol::ErrorCode::GROUP_ID_NOT_FOUND, fmt::format("Share group {} not found.", request.group_id)};
-}
 
 HeartbeatResponse::Assignment to_heartbeat_assignment(const Assignment& assigned) {
   HeartbeatResponse::Assignment assignment;
@@ -41,7 +28,8 @@ HeartbeatResponse Membership::heartbeat(const HeartbeatRequest& request, const C
   const auto image = environment_.image();
   const Scope scope{request.group_id, *image, operation};
   const auto settings = configs::share_group_settings(environment_.config, *image, request.group_id);
-  OrRejection<void> admitted = check_group_exists(store_, request);
+  OrRejection<void> admitted =
+      common::check_group_id(store_, GroupType::share, request.group_id, request.member_epoch, /*may_convert=*/false);
   if (admitted) admitted = admit_heartbeat(group(scope.group_id), request, static_cast<std::size_t>(settings.max_size));
   if (!admitted) return to_heartbeat_response(admitted.error());
   if (request.member_epoch != kLeaveEpoch) return join_or_stay(scope, request, caller, settings);
@@ -57,15 +45,15 @@ HeartbeatResponse Membership::heartbeat(const HeartbeatRequest& request, const C
 void Membership::start_sessions(coordinator::Operation& operation) {
   const auto image = environment_.image();
   for (const auto& [group_id, loaded] : store_.share_groups().groups()) {
-    const Scope scope{group_id, *image, operation};
-    start_missing_sessions(scope);
-    state_.after_load(scope);
+    after_rollback(group_id, operation);
+    state_.after_load({group_id, *image, operation});
   }
 }
 
 void Membership::after_rollback(const std::string& group_id, coordinator::Operation& operation) {
   const auto image = environment_.image();
-  start_missing_sessions({group_id, *image, operation});
+  const auto settings = configs::share_group_settings(environment_.config, *image, group_id);
+  timeouts({group_id, *image, operation}).start_missing(settings.session_timeout_ms);
 }
 
 const Group& Membership::group(const std::string& group_id) const {
@@ -97,7 +85,7 @@ HeartbeatResponse Membership::join_or_stay(const Scope& scope, const HeartbeatRe
   if (!was_settled && state_.initialize_subscribed(scope) && joined.assignment_epoch() >= joined.epoch()) {
     joined.set_settled(scope.image.next_offset);
   }
-  restart_session(scope, request.member_id, settings.session_timeout_ms);
+  timeouts(scope).restart(request.member_id, common::Timeout::session, settings.session_timeout_ms);
 
   HeartbeatResponse response;
   response.member_id = request.member_id;
@@ -144,38 +132,18 @@ bool Membership::update_epoch_and_targets(const Scope& scope, bool has_new_topic
 }
 
 void Membership::remove_member(const Scope& scope, const std::string& member_id) {
-  scope.operation.cancel_timer(session_timer_of(scope, member_id));
+  timeouts(scope).stop(member_id, common::Timeout::session);
   write(scope, decide_member_removal(member_id));
   const Group& rest = group(scope.group_id);
   write(scope, decide_next_epoch(rest, hash_subscribed_topics(rest, scope.image)));
   environment_.rebalances.add(0);
 }
 
-void Membership::restart_session(const Scope& scope, const std::string& member_id, DurationMs timeout) {
-  const coordinator::TimerName name = session_timer_of(scope, member_id);
-  const MonotonicNs deadline = environment_.clock.monotonic() + to_ns(timeout);
-  if (scope.operation.move_timer(name, deadline)) return;
-  scope.operation.set_timer(
-      name, deadline, [this, group_id = scope.group_id, member_id](coordinator::Operation& operation) {
-        // A rollback leaves timers running, so the member may be gone.
-        if (group(group_id).find_member(member_id) == nullptr) return;
-        environment_.logger.info(
-            "share group {}: removed member {} because it sent no heartbeat within its session timeout", group_id,
-            member_id);
-        const auto image = environment_.image();
-        remove_member({group_id, *image, operation}, member_id);
-      });
-}
-
-void Membership::start_missing_sessions(const Scope& scope) {
-  const Group& loaded = group(scope.group_id);
-  if (loaded.is_empty()) return;
-  const auto settings = configs::share_group_settings(environment_.config, scope.image, scope.group_id);
-  for (const auto& [id, member] : loaded.members()) {
-    if (!scope.operation.timer_deadline(session_timer_of(scope, id))) {
-      restart_session(scope, id, settings.session_timeout_ms);
-    }
-  }
+common::MemberTimeouts Membership::timeouts(const Scope& scope) {
+  const auto remove = [this](const std::string& group_id, const std::string& member_id, coordinator::Operation& later) {
+    remove_member({group_id, *environment_.image(), later}, member_id);
+  };
+  return {GroupType::share, scope.group_id, scope.operation, store_, environment_.clock, environment_.logger, remove};
 }
 
 }  // namespace cordwood::broker::groups::share

@@ -25,6 +25,10 @@ namespace cordwood::broker::configs {
 struct ShareGroupSettings;
 }
 
+namespace cordwood::broker::groups::common {
+struct MemberTimeouts;
+}
+
 namespace cordwood::broker::groups::share {
 
 class Group;
@@ -62,9 +66,7 @@ class Membership {
   // Returns whether the group epoch has risen.
   bool update_epoch_and_targets(const Scope& scope, bool has_new_topics, DurationMs assignment_interval);
   void remove_member(const Scope& scope, const std::string& member_id);
-
-  void restart_session(const Scope& scope, const std::string& member_id, DurationMs timeout);
-  void start_missing_sessions(const Scope& scope);
+  common::MemberTimeouts timeouts(const Scope& scope);
 
   GroupStore& store_;
   const Environment& environment_;

@@ -1,49 +1,20 @@
 #include "broker/groups/share/records.h"
 
-#include <fmt/format.h>
-
 #include <map>
 #include <set>
 #include <utility>
 
+#include "broker/groups/common/record_types.h"
 #include "broker/groups/consumer/records.h"
-#include "broker/groups/record_framing.h"
 
 namespace cordwood::broker::groups::share {
 namespace {
 
-using framing::write_key;
+using Types = common::RecordTypes<Record>;
 using StoredCurrent = ShareGroupCurrentMemberAssignmentValue;
 using StoredTarget = ShareGroupTargetAssignmentMemberValue;
 using StoredStatePartitions = ShareGroupStatePartitionMetadataValue;
 using StoredTopics = std::vector<StoredStatePartitions::TopicPartitionsInfo>;
-
-struct KeyWriter {
-  const std::string& group;
-
-  ByteVector operator()(const GroupEpochChange&) const { return write_key(ShareGroupMetadataKey{group}); }
-  ByteVector operator()(const AssignmentEpochChange&) const {
-    return write_key(ShareGroupTargetAssignmentMetadataKey{group});
-  }
-  ByteVector operator()(const SubscriptionChange& change) const {
-    return write_key(ShareGroupMemberMetadataKey{group, change.member_id});
-  }
-  ByteVector operator()(const TargetChange& change) const {
-    return write_key(ShareGroupTargetAssignmentMemberKey{group, change.member_id});
-  }
-  ByteVector operator()(const CurrentChange& change) const {
-    return write_key(ShareGroupCurrentMemberAssignmentKey{group, change.member_id});
-  }
-  ByteVector operator()(const StatePartitionsChange&) const {
-    return write_key(ShareGroupStatePartitionMetadataKey{group});
-  }
-};
-
-// The epochs and subscriptions are stored as they are.
-template <class Value>
-Value to_stored(const Value& value) {
-  return value;
-}
 
 StoredTarget to_stored(const Assignment& target) {
   StoredTarget stored;
@@ -85,17 +56,10 @@ Assignment read_assignment(const Topics& topics) {
   return assignment;
 }
 
-GroupEpoch from_stored(GroupEpoch stored) {
-  return stored;
-}
-
-AssignmentEpoch from_stored(AssignmentEpoch stored) {
-  return stored;
-}
-
-Subscription from_stored(Subscription stored) {
-  consumer::normalize(stored.subscribed_topic_names);
-  return stored;
+Subscription from_stored(const Subscription& stored) {
+  Subscription sorted = stored;
+  consumer::normalize(sorted.subscribed_topic_names);
+  return sorted;
 }
 
 Assignment from_stored(const StoredTarget& stored) {
@@ -120,14 +84,19 @@ StatePartitions from_stored(const StoredStatePartitions& stored) {
   return state;
 }
 
-template <class KeyChange, class Key, class Stored>
-Result<Record> read_record(BytesView key_bytes, std::optional<BytesView> value_bytes) {
-  auto key = TRY(framing::read_fields<Key>(key_bytes));
-  KeyChange change;
-  if constexpr (requires { key.member_id; }) change.member_id = std::move(key.member_id);
-  auto stored = TRY(framing::read_value<Stored>(value_bytes));
-  if (stored) change.value = from_stored(std::move(*stored));
-  return Record{std::move(key.group_id), std::move(change)};
+const Types& record_types() {
+  static const Types kTypes(
+      GroupType::share,
+      {
+          Types::entry<GroupEpochChange, ShareGroupMetadataKey, GroupEpoch>(),
+          Types::entry<AssignmentEpochChange, ShareGroupTargetAssignmentMetadataKey, AssignmentEpoch>(),
+          Types::entry<SubscriptionChange, ShareGroupMemberMetadataKey, Subscription>(from_stored),
+          Types::entry<TargetChange, ShareGroupTargetAssignmentMemberKey, StoredTarget>(from_stored, to_stored),
+          Types::entry<CurrentChange, ShareGroupCurrentMemberAssignmentKey, StoredCurrent>(from_stored, to_stored),
+          Types::entry<StatePartitionsChange, ShareGroupStatePartitionMetadataKey, StoredStatePartitions>(from_stored,
+                                                                                                          to_stored),
+      });
+  return kTypes;
 }
 
 }  // namespace
@@ -137,36 +106,19 @@ bool Record::is_tombstone() const {
 }
 
 bool is_share_key_type(std::int16_t type) {
-  return type >= ShareGroupMemberMetadataKey::kRecordId && type <= ShareGroupStatePartitionMetadataKey::kRecordId;
+  return record_types().has_key_type(type);
 }
 
 ByteVector encode_key(const Record& record) {
-  return std::visit(KeyWriter{record.group}, record.change);
+  return record_types().encode_key(record);
 }
 
 std::optional<ByteVector> encode_value(const Record& record) {
-  if (record.is_tombstone()) return std::nullopt;
-  return std::visit([](const auto& change) { return framing::write_value(to_stored(*change.value)); }, record.change);
+  return record_types().encode_value(record);
 }
 
 Result<Record> decode_record(BytesView key, std::optional<BytesView> value) {
-  const std::int16_t type = TRY(framing::read_key_type(key));
-  switch (type) {
-    case ShareGroupMemberMetadataKey::kRecordId:
-      return read_record<SubscriptionChange, ShareGroupMemberMetadataKey, Subscription>(key, value);
-    case ShareGroupMetadataKey::kRecordId:
-      return read_record<GroupEpochChange, ShareGroupMetadataKey, GroupEpoch>(key, value);
-    case ShareGroupTargetAssignmentMetadataKey::kRecordId:
-      return read_record<AssignmentEpochChange, ShareGroupTargetAssignmentMetadataKey, AssignmentEpoch>(key, value);
-    case ShareGroupTargetAssignmentMemberKey::kRecordId:
-      return read_record<TargetChange, ShareGroupTargetAssignmentMemberKey, StoredTarget>(key, value);
-    case ShareGroupCurrentMemberAssignmentKey::kRecordId:
-      return read_record<CurrentChange, ShareGroupCurrentMemberAssignmentKey, StoredCurrent>(key, value);
-    case ShareGroupStatePartitionMetadataKey::kRecordId:
-      return read_record<StatePartitionsChange, ShareGroupStatePartitionMetadataKey, StoredStatePartitions>(key, value);
-    default:
-      return Error{Errc::unsupported, fmt::format("key type {} does not belong to a share group", type)};
-  }
+  return record_types().decode(key, value);
 }
 
 }  // namespace cordwood::broker::groups::share

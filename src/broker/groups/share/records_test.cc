@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "base/random.h"
-#include "broker/groups/share/group_table.h"
+#include "broker/groups/group_table.h"
 
 namespace cordwood::broker::groups::share::records_test {
 namespace {

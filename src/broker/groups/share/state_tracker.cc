@@ -1,8 +1,6 @@
 #include "broker/groups/share/state_tracker.h"
 
-#include <optional>
 #include <utility>
-#include <vector>
 
 #include "broker/configs/groups/share_group_settings.h"
 #include "broker/coordinator/operation.h"
@@ -18,26 +16,6 @@ namespace {
 
 coordinator::TimerName retry_timer_of(const Scope& scope) {
   return {scope.group_id, static_cast<int>(Timer::initialize_retry)};
-}
-
-std::set<Uuid> topic_ids_of(const StatePartitions& state) {
-  std::set<Uuid> ids;
-  for (const auto& entry : state.initializing) ids.insert(entry.first);
-  for (const auto& entry : state.initialized) ids.insert(entry.first);
-  for (const auto& entry : state.deleting) ids.insert(entry.first);
-  return ids;
-}
-
-// Returns nothing if no topic of `state` is deleted.
-template <class Predicate>
-std::optional<StatePartitions> without_deleted_topics(const StatePartitions& state, Predicate is_deleted) {
-  std::optional<StatePartitions> rest;
-  for (const Uuid topic_id : topic_ids_of(state)) {
-    if (!is_deleted(topic_id)) continue;
-    if (!rest) rest = state;
-    rest->forget(topic_id);
-  }
-  return rest;
 }
 
 }  // namespace
@@ -78,14 +56,18 @@ void StateTracker::write(const Scope& scope, StatePartitions state) {
 }
 
 void StateTracker::forget_topics(const std::set<Uuid>& topic_ids, Operation& operation) {
-  std::vector<Record> records;
-  for (const auto& [group_id, group] : store_.share_groups().groups()) {
-    auto rest = without_deleted_topics(group.state_partitions(), [&](Uuid id) { return topic_ids.contains(id); });
-    if (rest) records.push_back({group_id, StatePartitionsChange{std::move(rest)}});
+  const GroupTable& table = store_.share_groups();
+  std::map<std::string, StatePartitions> remaining;
+  for (const Uuid topic_id : topic_ids) {
+    for (const std::string& group_id : table.groups_with_state(topic_id)) {
+      remaining.try_emplace(group_id, state_of(group_id)).first->second.forget(topic_id);
+    }
   }
-  if (records.empty()) return;
+  if (remaining.empty()) return;
   operation.allow_several_batches();
-  operation.write_all(store_, records);
+  for (auto& [group_id, state] : remaining) {
+    operation.write(store_, Record{group_id, StatePartitionsChange{std::move(state)}});
+  }
 }
 
 void StateTracker::after_load(const Scope& scope) {

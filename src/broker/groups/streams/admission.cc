@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/groups/common/admission.h"
 #include "broker/groups/consumer/member.h"
 
 namespace cordwood::broker::groups::streams {
@@ -38,25 +39,18 @@ OrRejection<void> check_heartbeat_epoch(const CurrentAssignment& current, const 
       lists_only(request.warmup_tasks, current.assigned.warmup)) {
     return {};
   }
-  return Rejection{ErrorCode::FENCED_MEMBER_EPOCH,
-                   fmt::format("The streams group member has a {} member epoch ({}) than the one known by the group "
-                               "coordinator ({}). The member must abandon all its partitions and rejoin.",
-                               epoch > current.epoch ? "greater" : "smaller", epoch, current.epoch)};
+  return common::fenced_epoch(GroupType::streams, epoch, current.epoch);
 }
 
 OrRejection<Admission> admit_joining(const Group& group, const HeartbeatRequest& request, std::size_t max_size) {
   if (const std::string* owner_id = group.static_member_id(request.instance_id)) {
     const Member* owner = group.find_member(*owner_id);
     if (owner->current.epoch == consumer::kStaticLeaveEpoch) return Admission{owner, *owner_id};
-    return Rejection{ErrorCode::UNRELEASED_INSTANCE_ID,
-                     fmt::format("Static member {} with instance id {} cannot join the group because the instance id "
-                                 "is owned by {} member.",
-                                 request.member_id, *request.instance_id, *owner_id)};
+    return common::unreleased_instance({request.group_id, request.member_id, request.instance_id}, *owner_id);
   }
   const Member* member = group.find_member(request.member_id);
   if (member != nullptr || group.members().size() < max_size) return Admission{member, std::nullopt};
-  return Rejection{ErrorCode::GROUP_MAX_SIZE_REACHED,
-                   fmt::format("The streams group has reached its maximum capacity of {} members.", max_size)};
+  return common::full_group(GroupType::streams, max_size);
 }
 
 std::vector<InternalTopic> to_internal_topics(const std::vector<HeartbeatRequest::TopicInfo>& sent) {
@@ -128,20 +122,7 @@ OrRejection<TaskMap<std::int64_t>> to_offset_map(const std::vector<HeartbeatRequ
 }  // namespace
 
 OrRejection<const Member*> identify_member(const Group& group, const HeartbeatRequest& request) {
-  if (request.instance_id) {
-    const std::string* owner_id = group.static_member_id(request.instance_id);
-    if (owner_id == nullptr) {
-      return Rejection{ErrorCode::UNKNOWN_MEMBER_ID, fmt::format("Instance id {} is unknown.", *request.instance_id)};
-    }
-    if (*owner_id != request.member_id) {
-      return Rejection{ErrorCode::FENCED_INSTANCE_ID,
-                       fmt::format("Static member {} with instance id {} was fenced by member {}.", request.member_id,
-                                   *request.instance_id, *owner_id)};
-    }
-  }
-  if (const Member* member = group.find_member(request.member_id)) return member;
-  return Rejection{ErrorCode::UNKNOWN_MEMBER_ID,
-                   fmt::format("Member {} is not a member of group {}.", request.member_id, request.group_id)};
+  return common::identify_member(group, {request.group_id, request.member_id, request.instance_id});
 }
 
 OrRejection<Admission> admit_member(const Group& group, const HeartbeatRequest& request, std::size_t max_size) {

@@ -5,12 +5,12 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "broker/groups/common/targets.h"
 #include "broker/groups/streams/assignment/sticky_assignor.h"
 
 namespace cordwood::broker::groups::streams {
@@ -101,21 +101,12 @@ bool has_same_assignment_inputs(const GroupEpoch& first, const GroupEpoch& secon
 }
 
 bool has_assignment_interval_passed(const Group& group, DurationMs interval, TimestampMs now) {
-  const std::optional<TimestampMs> assigned_at = group.assigned_at();
-  // A wall clock that has stepped back must not hold up the group.
-  return !assigned_at || *assigned_at <= now - interval || *assigned_at > now;
+  return common::has_interval_passed(group.assigned_at(), interval, now);
 }
 
 Changes decide_targets(const Group& group, const ConfiguredTopology& configured, TimestampMs now) {
-  std::vector<Tasks> targets = compute_targets(group, configured);
-  Changes changes;
-  std::size_t index = 0;
-  for (const auto& [id, member] : group.members()) {
-    Tasks& target = targets[index++];
-    if (!member.has_target_record || target != member.target) changes.emplace_back(TargetChange{id, std::move(target)});
-  }
-  changes.emplace_back(AssignmentEpochChange{AssignmentEpoch{group.epoch(), now.value}});
-  return changes;
+  return common::target_changes<Changes, TargetChange, AssignmentEpochChange>(group, compute_targets(group, configured),
+                                                                              now);
 }
 
 }  // namespace cordwood::broker::groups::streams

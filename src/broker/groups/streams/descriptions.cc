@@ -1,13 +1,12 @@
 #include "broker/groups/streams/descriptions.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <vector>
 
 #include "base/text/java_order.h"
+#include "broker/groups/common/admission.h"
 #include "broker/groups/streams/topology/configured_topology.h"
 
 namespace cordwood::broker::groups::streams {
@@ -112,7 +111,7 @@ DescribedGroup describe(const std::string& group_id, const Group& group) {
 }
 
 Rejection not_a_streams_group(const std::string& group_id) {
-  return {protocol::ErrorCode::GROUP_ID_NOT_FOUND, fmt::format("Group {} is not a streams group.", group_id)};
+  return common::missing_group(GroupType::streams, group_id, /*is_other_type=*/true);
 }
 
 }  // namespace cordwood::broker::groups::streams

@@ -1,10 +1,6 @@
 // The state of one streams group (KIP-1071). Only apply() changes its durable part.
 //
-// Three epochs drive a rebalance, as in a consumer group:
-//  1. The group epoch rises when the members, the topology's topics or the assignment settings change.
-//  2. The assignment epoch is the group epoch for which the members' targets were computed.
-//  3. A member's epoch reaches the assignment epoch once the member has revoked the tasks outside its target.
-// The state depends only on the last record of each key, not on their order, so a compacted log replays to the same.
+// common/detail/group_core.h explains its epochs. The group epoch also rises when the assignment settings change.
 // Thread safety: none; the shard's lock guards it.
 #pragma once
 
@@ -17,6 +13,7 @@
 #include <string_view>
 
 #include "base/types.h"
+#include "broker/groups/common/detail/group_core.h"
 #include "broker/groups/streams/member.h"
 #include "broker/groups/streams/records.h"
 
@@ -58,25 +55,27 @@ class Group {
   // Returns the change that undoes `change`. It never visits the other members.
   Change apply(const Change& change);
   // A group exists as long as one of its keys has a value.
-  bool has_records() const { return epoch_ || topology_ || assignment_ || !members_.empty(); }
+  bool has_records() const { return core_.has_records() || topology_; }
 
-  std::int32_t epoch() const { return epoch_record().epoch; }
+  std::int32_t epoch() const { return core_.epoch(); }
   const GroupEpoch& epoch_record() const;  // the initial one if there is none
-  std::int32_t assignment_epoch() const { return assignment_ ? assignment_->assignment_epoch : kInitialEpoch; }
+  std::int32_t assignment_epoch() const { return core_.assignment_epoch(); }
   // When the targets were last computed. Absent for a group that is new or was empty since then.
-  std::optional<TimestampMs> assigned_at() const;
+  std::optional<TimestampMs> assigned_at() const { return core_.assigned_at(); }
   const Topology* topology() const { return topology_ ? &*topology_ : nullptr; }
 
   State state() const;  // visits every member
   const char* state_name() const { return to_string(state()); }
-  bool is_empty() const { return members_.empty(); }
+  bool is_empty() const { return members().empty(); }
   // Whether the group has members and its topology reads the topic.
   bool is_subscribed_to(std::string_view topic) const;
 
-  const ByName<Member>& members() const { return members_; }
-  const Member* find_member(std::string_view member_id) const;  // or null
+  const ByName<Member>& members() const { return core_.members(); }
+  const Member* find_member(std::string_view member_id) const { return core_.find_member(member_id); }  // or null
   // Returns the id of the member that owns the instance id, or null if there is none or `instance_id` is absent.
-  const std::string* static_member_id(const std::optional<std::string>& instance_id) const;
+  const std::string* static_member_id(const std::optional<std::string>& instance_id) const {
+    return core_.static_member_id(instance_id);
+  }
   // Whether the task is active on some member, or some member is still revoking it.
   bool is_running(TaskId task) const { return active_holders_.contains(task); }
 
@@ -87,25 +86,12 @@ class Group {
   bool operator==(const Group& other) const;
 
  private:
-  // As in Kafka, so that the first assignment of a new group has epoch 2.
-  static constexpr std::int32_t kInitialEpoch = 1;
+  template <class MemberChange, class Part>
+  MemberChange set_part(const MemberChange& change, Part Member::* part, bool Member::* has_record);
 
-  Change apply_change(const GroupEpochChange& change);
-  Change apply_change(const TopologyChange& change);
-  Change apply_change(const AssignmentEpochChange& change);
-  Change apply_change(const MetadataChange& change);
-  Change apply_change(const TargetChange& change);
-  Change apply_change(const CurrentChange& change);
-
-  void erase_if_without_records(ByName<Member>::iterator member);
-
-  std::optional<GroupEpoch> epoch_;
+  common::GroupCore<GroupEpoch, AssignmentEpoch, Member> core_;
   std::optional<Topology> topology_;
-  std::optional<AssignmentEpoch> assignment_;
-  ByName<Member> members_;
-
-  // Indexes of members_. A task has two holders only in the middle of replaying a compacted log.
-  ByName<std::string> static_member_ids_;
+  // An index of the members. A task has two holders only in the middle of replaying a compacted log.
   TaskMap<std::int32_t> active_holders_;
 
   SoftState soft_;

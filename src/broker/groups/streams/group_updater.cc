@@ -3,16 +3,20 @@
 #include <utility>
 
 #include "base/metrics/registry.h"
-#include "broker/groups/consumer/member.h"
+#include "broker/groups/common/member_timeouts.h"
 #include "broker/groups/group_store.h"
 #include "broker/groups/streams/assignment/reconciliation.h"
 #include "broker/groups/streams/decisions.h"
 
 namespace cordwood::broker::groups::streams {
+
+using common::Timeout;
+
 namespace {
 
-bool awaits_revocation(const Member& member) {
-  return member.current.state == MemberState::unrevoked_tasks && member.current.epoch != consumer::kStaticLeaveEpoch;
+coordinator::TimerName initial_delay_timer(const std::string& group_id) {
+  constexpr int kKind = 50;  // common/member_timeouts.cc has the kinds of the members' timers
+  return {group_id, kKind};
 }
 
 }  // namespace
@@ -39,12 +43,12 @@ void GroupUpdater::write(Changes changes) {
 }
 
 void GroupUpdater::replace_static_member(const std::string& old_id, const std::string& new_id) {
-  stop_timers(old_id);
+  timeouts().stop_all(old_id);
   write(decide_static_replacement(group(), old_id, new_id));
 }
 
 void GroupUpdater::remove_member(const std::string& member_id) {
-  stop_timers(member_id);
+  timeouts().stop_all(member_id);
   write(decide_member_removal(group(), member_id));
 }
 
@@ -67,13 +71,18 @@ void GroupUpdater::update_group_epoch(const std::string& member_id, bool has_mem
 }
 
 void GroupUpdater::start_initial_delay() {
-  if (settings_.initial_rebalance_delay_ms.value > 0 && !is_set(Timer::initial_delay, {})) {
-    restart(Timer::initial_delay, {}, settings_.initial_rebalance_delay_ms);
-  }
+  const coordinator::TimerName name = initial_delay_timer(group_id_);
+  if (settings_.initial_rebalance_delay_ms.value <= 0 || operation_.timer_deadline(name)) return;
+  const auto assign = [&store = store_, &environment = environment_, id = group_id_](coordinator::Operation& later) {
+    GroupUpdater updater(store, environment, id, later);
+    // Without a configured topology, the next heartbeat computes the targets.
+    if (!updater.group().is_empty() && updater.soft().configured) updater.update_targets();
+  };
+  operation_.set_timer(name, environment_.clock.monotonic() + to_ns(settings_.initial_rebalance_delay_ms), assign);
 }
 
 std::optional<Status> GroupUpdater::update_targets() {
-  if (is_set(Timer::initial_delay, {})) {
+  if (operation_.timer_deadline(initial_delay_timer(group_id_))) {
     return Status{StatusCode::assignment_delayed, "Assignment delayed due to the configured initial rebalance delay."};
   }
   const Group& before = group();
@@ -94,64 +103,28 @@ bool GroupUpdater::reconcile_member(const std::string& member_id, const std::opt
   if (!next) return false;
   const bool has_other_tasks = next->assigned != member.current.assigned;
   if (next->state == MemberState::unrevoked_tasks) {
-    restart(Timer::revocation, member_id, DurationMs{member.metadata.rebalance_timeout_ms});
+    timeouts().restart(member_id, Timeout::revocation, DurationMs{member.metadata.rebalance_timeout_ms});
   } else {
-    operation_.cancel_timer(name_of(Timer::revocation, member_id));
+    timeouts().stop(member_id, Timeout::revocation);
   }
   operation_.write(store_, Record{group_id_, CurrentChange{member_id, std::move(next)}});
   return has_other_tasks;
 }
 
 void GroupUpdater::restart_session(const std::string& member_id) {
-  restart(Timer::session, member_id, settings_.session_timeout_ms);
+  timeouts().restart(member_id, Timeout::session, settings_.session_timeout_ms);
 }
 
 void GroupUpdater::start_missing_timeouts() {
-  for (const auto& [id, member] : group().members()) {
-    if (!is_set(Timer::session, id)) restart_session(id);
-    if (awaits_revocation(member) && !is_set(Timer::revocation, id)) {
-      restart(Timer::revocation, id, DurationMs{member.metadata.rebalance_timeout_ms});
-    }
-  }
+  timeouts().start_missing(settings_.session_timeout_ms);
 }
 
-coordinator::TimerName GroupUpdater::name_of(Timer timer, const std::string& member_id) const {
-  return {group_id_, static_cast<int>(timer), member_id};
-}
-
-bool GroupUpdater::is_set(Timer timer, const std::string& member_id) const {
-  return operation_.timer_deadline(name_of(timer, member_id)).has_value();
-}
-
-void GroupUpdater::restart(Timer timer, const std::string& member_id, DurationMs duration) {
-  const coordinator::TimerName name = name_of(timer, member_id);
-  const MonotonicNs deadline = environment_.clock.monotonic() + to_ns(duration);
-  if (operation_.move_timer(name, deadline)) return;
-  operation_.set_timer(name, deadline,
-                       [&store = store_, &environment = environment_, group_id = group_id_, member_id,
-                        timer](coordinator::Operation& operation) {
-                         GroupUpdater(store, environment, group_id, operation).on_timer(timer, member_id);
-                       });
-}
-
-void GroupUpdater::stop_timers(const std::string& member_id) {
-  operation_.cancel_timer(name_of(Timer::session, member_id));
-  operation_.cancel_timer(name_of(Timer::revocation, member_id));
-}
-
-void GroupUpdater::on_timer(Timer timer, const std::string& member_id) {
-  if (timer == Timer::initial_delay) {
-    // Without a configured topology, the next heartbeat computes the targets.
-    if (!group().is_empty() && group().soft().configured) update_targets();
-    return;
-  }
-  // A rollback leaves timers running, so the member or its reason to hurry may be gone.
-  const Member* member = group().find_member(member_id);
-  if (member == nullptr || (timer == Timer::revocation && !awaits_revocation(*member))) return;
-  environment_.logger.info("group {}: removed member {} because it {}", group_id_, member_id,
-                           timer == Timer::session ? "sent no heartbeat within its session timeout"
-                                                   : "did not revoke its tasks within its rebalance timeout");
-  remove_member(member_id);
+common::MemberTimeouts GroupUpdater::timeouts() {
+  const auto remove = [&store = store_, &environment = environment_](
+                          const std::string& group_id, const std::string& member_id, coordinator::Operation& later) {
+    GroupUpdater(store, environment, group_id, later).remove_member(member_id);
+  };
+  return {GroupType::streams, group_id_, operation_, store_, environment_.clock, environment_.logger, remove};
 }
 
 }  // namespace cordwood::broker::groups::streams

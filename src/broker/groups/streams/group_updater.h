@@ -3,7 +3,6 @@
 // It lives for one operation, and holds no state of its own. Thread safety: none; the shard's lock guards it.
 #pragma once
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,7 +15,10 @@
 
 namespace cordwood::broker::groups {
 class GroupStore;
+namespace common {
+struct MemberTimeouts;
 }
+}  // namespace cordwood::broker::groups
 
 namespace cordwood::broker::groups::streams {
 
@@ -51,18 +53,7 @@ class GroupUpdater {
   void start_missing_timeouts();
 
  private:
-  // The kinds of TimerName. Those of other types of groups have other numbers.
-  enum class Timer : std::uint8_t {
-    session = 40,
-    revocation,     // a member has to confirm that it revoked tasks
-    initial_delay,  // its member id is empty
-  };
-
-  coordinator::TimerName name_of(Timer timer, const std::string& member_id) const;
-  bool is_set(Timer timer, const std::string& member_id) const;
-  void restart(Timer timer, const std::string& member_id, DurationMs duration);
-  void stop_timers(const std::string& member_id);
-  void on_timer(Timer timer, const std::string& member_id);
+  common::MemberTimeouts timeouts();
 
   GroupStore& store_;
   const Environment& environment_;

@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "broker/groups/common/admission.h"
+
 namespace cordwood::broker::groups::streams {
 namespace {
 
@@ -50,12 +52,9 @@ std::vector<HeartbeatResponse::TopicPartition> input_partitions(const TaskSet& t
 }  // namespace
 
 HeartbeatResponse to_heartbeat_response(const Rejection& rejection) {
-  HeartbeatResponse response;
-  response.error_code = rejection.code;
+  auto response = common::rejected<HeartbeatResponse>(rejection);
   response.status = std::vector<HeartbeatResponse::Status>();
-  if (!rejection.message.empty() && rejection.code != protocol::ErrorCode::UNKNOWN_SERVER_ERROR) {
-    response.error_message = fit_to_wire(rejection.message);
-  }
+  if (rejection.code == protocol::ErrorCode::UNKNOWN_SERVER_ERROR) response.error_message.reset();
   return response;
 }
 

@@ -1,18 +1,16 @@
 #include "broker/groups/streams/membership.h"
 
-#include <fmt/format.h>
-
 #include <memory>
 #include <optional>
 #include <utility>
 
+#include "broker/groups/common/admission.h"
 #include "broker/groups/consumer/member.h"
 #include "broker/groups/conversion.h"
 #include "broker/groups/group_store.h"
 #include "broker/groups/streams/admission.h"
 #include "broker/groups/streams/assignment/reconciliation.h"
 #include "broker/groups/streams/decisions.h"
-#include "broker/groups/streams/descriptions.h"
 #include "broker/groups/streams/group_updater.h"
 #include "broker/groups/streams/heartbeat_response.h"
 
@@ -34,22 +32,6 @@ struct AdmittedHeartbeat {
   std::optional<Tasks> owned;
   std::optional<TaskOffsets> task_offsets;
 };
-
-// Fails unless the id names a streams group, or a joining member may make it one.
-OrRejection<void> check_group_id(const GroupStore& store, const HeartbeatRequest& request) {
-  const std::string& id = request.group_id;
-  if (store.streams_groups().find(id) != nullptr) return {};
-  const bool joins = request.member_epoch == consumer::kJoinEpoch;
-  if (store.preserved().contains(id)) return not_a_streams_group(id);
-  if (store.has_group(id)) {
-    const auto* classic = store.find(id);
-    if (joins && classic != nullptr && classic->state() == GroupState::empty) return {};
-    return not_a_streams_group(id);
-  }
-  if (joins) return {};
-  return Rejection{ErrorCode::GROUP_ID_NOT_FOUND,
-                   fmt::format("{} {} not found.", request.member_epoch < 0 ? "Group" : "Streams group", id)};
-}
 
 // Reuses the last result while the topics of the topology stay the same.
 OrRejection<SharedConfiguration> current_configuration(const SoftState& soft, const Topology& topology,
@@ -145,7 +127,9 @@ OrRejection<HeartbeatResult> leave(GroupUpdater& updater, const HeartbeatRequest
 
 OrRejection<HeartbeatResult> serve_heartbeat(GroupStore& store, GroupUpdater& updater, const HeartbeatRequest& request,
                                              const Caller& caller, coordinator::Operation& operation) {
-  TRY(check_group_id(store, request));
+  const auto* classic = store.find(request.group_id);
+  const bool may_convert = classic != nullptr && classic->state() == GroupState::empty;
+  TRY(common::check_group_id(store, GroupType::streams, request.group_id, request.member_epoch, may_convert));
   if (request.member_epoch < 0) return leave(updater, request);
   AdmittedHeartbeat admitted = TRY(admit(updater, request, caller));
   if (updater.group().has_records()) return join_or_stay(updater, request, caller, std::move(admitted));
@@ -180,7 +164,6 @@ void Membership::start_sessions(coordinator::Operation& operation) {
 }
 
 void Membership::after_rollback(const std::string& group_id, coordinator::Operation& operation) {
-  if (store_.streams_groups().find(group_id) == nullptr) return;
   GroupUpdater(store_, environment_, group_id, operation).start_missing_timeouts();
 }
 

@@ -1,15 +1,13 @@
 #include "broker/groups/streams/records.h"
 
-#include <fmt/format.h>
-
 #include <cstddef>
-#include <utility>
 
-#include "broker/groups/record_framing.h"
+#include "broker/groups/common/record_types.h"
 
 namespace cordwood::broker::groups::streams {
 namespace {
 
+using Types = common::RecordTypes<Record>;
 using CurrentValue = StreamsGroupCurrentMemberAssignmentValue;
 using TargetValue = StreamsGroupTargetAssignmentMemberValue;
 using CurrentTaskList = std::vector<CurrentValue::TaskIds>;
@@ -41,13 +39,7 @@ void read_assignment_epochs(const CurrentTaskList& list, CurrentAssignment& curr
   }
 }
 
-// to_value() and from_value() convert between the type in a change and the type in the schema, where these differ.
-template <class Value>
-Value to_value(const Value& value) {
-  return value;
-}
-
-const StoredTopology& to_value(const Topology& topology) {
+StoredTopology to_value(const Topology& topology) {
   return topology.stored();
 }
 
@@ -69,13 +61,8 @@ CurrentValue to_value(const CurrentAssignment& current) {
           list(current.revoking.warmup)};
 }
 
-template <class Value>
-Value from_value(Value value) {
-  return value;
-}
-
-Topology from_value(StoredTopology value) {
-  return Topology(std::move(value));
+Topology from_value(const StoredTopology& value) {
+  return Topology(value);
 }
 
 Tasks from_value(const TargetValue& value) {
@@ -99,33 +86,18 @@ CurrentAssignment from_value(const CurrentValue& value) {
   return current;
 }
 
-struct KeyEncoder {
-  const std::string& group;
-
-  ByteVector operator()(const GroupEpochChange&) const { return framing::write_key(StreamsGroupMetadataKey{group}); }
-  ByteVector operator()(const TopologyChange&) const { return framing::write_key(StreamsGroupTopologyKey{group}); }
-  ByteVector operator()(const AssignmentEpochChange&) const {
-    return framing::write_key(StreamsGroupTargetAssignmentMetadataKey{group});
-  }
-  ByteVector operator()(const MetadataChange& change) const {
-    return framing::write_key(StreamsGroupMemberMetadataKey{group, change.member_id});
-  }
-  ByteVector operator()(const TargetChange& change) const {
-    return framing::write_key(StreamsGroupTargetAssignmentMemberKey{group, change.member_id});
-  }
-  ByteVector operator()(const CurrentChange& change) const {
-    return framing::write_key(StreamsGroupCurrentMemberAssignmentKey{group, change.member_id});
-  }
-};
-
-template <class TypedChange, class Key, class Value>
-Result<Record> decode_change(BytesView key_bytes, std::optional<BytesView> value_bytes) {
-  auto key = TRY(framing::read_fields<Key>(key_bytes));
-  auto value = TRY(framing::read_value<Value>(value_bytes));
-  TypedChange change;
-  if constexpr (requires { key.member_id; }) change.member_id = std::move(key.member_id);
-  if (value) change.value = from_value(std::move(*value));
-  return Record{std::move(key.group_id), std::move(change)};
+const Types& record_types() {
+  static const Types kTypes(
+      GroupType::streams,
+      {
+          Types::entry<GroupEpochChange, StreamsGroupMetadataKey, GroupEpoch>(),
+          Types::entry<TopologyChange, StreamsGroupTopologyKey, StoredTopology>(from_value, to_value),
+          Types::entry<AssignmentEpochChange, StreamsGroupTargetAssignmentMetadataKey, AssignmentEpoch>(),
+          Types::entry<MetadataChange, StreamsGroupMemberMetadataKey, MemberMetadata>(),
+          Types::entry<TargetChange, StreamsGroupTargetAssignmentMemberKey, TargetValue>(from_value, to_value),
+          Types::entry<CurrentChange, StreamsGroupCurrentMemberAssignmentKey, CurrentValue>(from_value, to_value),
+      });
+  return kTypes;
 }
 
 }  // namespace
@@ -135,37 +107,19 @@ bool Record::is_tombstone() const {
 }
 
 bool is_streams_key_type(std::int16_t type) {
-  return type == StreamsGroupMetadataKey::kRecordId ||
-         (type >= StreamsGroupMemberMetadataKey::kRecordId && type <= StreamsGroupTopologyKey::kRecordId);
+  return record_types().has_key_type(type);
 }
 
 ByteVector encode_key(const Record& record) {
-  return std::visit(KeyEncoder{record.group}, record.change);
+  return record_types().encode_key(record);
 }
 
 std::optional<ByteVector> encode_value(const Record& record) {
-  if (record.is_tombstone()) return std::nullopt;
-  return std::visit([](const auto& typed) { return framing::write_value(to_value(*typed.value)); }, record.change);
+  return record_types().encode_value(record);
 }
 
 Result<Record> decode_record(BytesView key, std::optional<BytesView> value) {
-  const std::int16_t type = TRY(framing::read_key_type(key));
-  switch (type) {
-    case StreamsGroupMetadataKey::kRecordId:
-      return decode_change<GroupEpochChange, StreamsGroupMetadataKey, GroupEpoch>(key, value);
-    case StreamsGroupMemberMetadataKey::kRecordId:
-      return decode_change<MetadataChange, StreamsGroupMemberMetadataKey, MemberMetadata>(key, value);
-    case StreamsGroupTargetAssignmentMetadataKey::kRecordId:
-      return decode_change<AssignmentEpochChange, StreamsGroupTargetAssignmentMetadataKey, AssignmentEpoch>(key, value);
-    case StreamsGroupTargetAssignmentMemberKey::kRecordId:
-      return decode_change<TargetChange, StreamsGroupTargetAssignmentMemberKey, TargetValue>(key, value);
-    case StreamsGroupCurrentMemberAssignmentKey::kRecordId:
-      return decode_change<CurrentChange, StreamsGroupCurrentMemberAssignmentKey, CurrentValue>(key, value);
-    case StreamsGroupTopologyKey::kRecordId:
-      return decode_change<TopologyChange, StreamsGroupTopologyKey, StoredTopology>(key, value);
-    default:
-      return Error{Errc::unsupported, fmt::format("key type {} does not belong to a streams group", type)};
-  }
+  return record_types().decode(key, value);
 }
 
 }  // namespace cordwood::broker::groups::streams

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/random.h"
-#include "broker/groups/streams/group_table.h"
+#include "broker/groups/group_table.h"
 #include "broker/groups/streams/tasks_testing.h"
 
 namespace cordwood::broker::groups::streams::records_test {

@@ -7,32 +7,24 @@
 #include <string>
 #include <utility>
 
-#include "base/text/strings.h"
+#include "broker/groups/common/admission.h"
 #include "broker/groups/consumer/member.h"
 #include "broker/metadata/topic_name.h"
 
 namespace cordwood::broker::groups::streams {
 
+using common::require;
 using protocol::ErrorCode;
 
 namespace {
 
-OrRejection<void> require_of_request(bool condition, const char* message) {
-  if (condition) return {};
-  return Rejection{ErrorCode::INVALID_REQUEST, message};
-}
-
-bool has_text(std::string_view id) {
-  return !java_trimmed(id).empty();
-}
-
 OrRejection<void> validate_joining(const HeartbeatRequest& request) {
   const auto is_empty_list = [](const auto& tasks) { return tasks && tasks->empty(); };
-  TRY(require_of_request(request.rebalance_timeout_ms != -1, "RebalanceTimeoutMs must be provided in first request."));
-  TRY(require_of_request(is_empty_list(request.active_tasks), "ActiveTasks must be empty when (re-)joining."));
-  TRY(require_of_request(is_empty_list(request.standby_tasks), "StandbyTasks must be empty when (re-)joining."));
-  TRY(require_of_request(is_empty_list(request.warmup_tasks), "WarmupTasks must be empty when (re-)joining."));
-  TRY(require_of_request(request.topology.has_value(), "Topology must be non-null when (re-)joining."));
+  TRY(require(request.rebalance_timeout_ms != -1, "RebalanceTimeoutMs must be provided in first request."));
+  TRY(require(is_empty_list(request.active_tasks), "ActiveTasks must be empty when (re-)joining."));
+  TRY(require(is_empty_list(request.standby_tasks), "StandbyTasks must be empty when (re-)joining."));
+  TRY(require(is_empty_list(request.warmup_tasks), "WarmupTasks must be empty when (re-)joining."));
+  TRY(require(request.topology.has_value(), "Topology must be non-null when (re-)joining."));
   for (const auto& subtopology : request.topology->subtopologies) {
     for (const auto& topic : subtopology.state_changelog_topics) {
       if (topic.partitions == 0) continue;
@@ -75,26 +67,21 @@ OrRejection<std::vector<std::string_view>> validate_topic_names(const HeartbeatR
 OrRejection<void> validate_heartbeat(const HeartbeatRequest& request) {
   if (request.topology) {
     for (const auto& subtopology : request.topology->subtopologies) {
-      TRY(require_of_request(subtopology.source_topic_regex.empty(),
-                             "Regular expressions for source topics are not supported yet."));
+      TRY(require(subtopology.source_topic_regex.empty(),
+                  "Regular expressions for source topics are not supported yet."));
     }
   }
-  TRY(require_of_request(has_text(request.member_id), "MemberId can't be empty."));
-  TRY(require_of_request(has_text(request.group_id), "GroupId can't be empty."));
-  TRY(require_of_request(!request.instance_id || has_text(*request.instance_id), "InstanceId can't be empty."));
-  TRY(require_of_request(!request.rack_id || has_text(*request.rack_id), "RackId can't be empty."));
+  TRY(common::require_ids({request.group_id, request.member_id, request.instance_id}, request.rack_id));
   if (request.member_epoch == consumer::kJoinEpoch) return validate_joining(request);
   if (request.member_epoch < consumer::kStaticLeaveEpoch) {
     return Rejection{ErrorCode::INVALID_REQUEST,
                      fmt::format("MemberEpoch is {}, but must be greater than or equal to -2.", request.member_epoch)};
   }
-  TRY(require_of_request(request.member_epoch != consumer::kStaticLeaveEpoch || request.instance_id,
-                         "InstanceId can't be null."));
+  TRY(require(request.member_epoch != consumer::kStaticLeaveEpoch || request.instance_id, "InstanceId can't be null."));
   const bool lists_tasks = request.active_tasks.has_value();
-  TRY(require_of_request(
-      request.standby_tasks.has_value() == lists_tasks && request.warmup_tasks.has_value() == lists_tasks,
-      "If one task-type is non-null, all must be non-null."));
-  return require_of_request(!request.topology, "Topology can only be provided when (re-)joining.");
+  TRY(require(request.standby_tasks.has_value() == lists_tasks && request.warmup_tasks.has_value() == lists_tasks,
+              "If one task-type is non-null, all must be non-null."));
+  return require(!request.topology, "Topology can only be provided when (re-)joining.");
 }
 
 }  // namespace cordwood::broker::groups::streams

@@ -1,4 +1,4 @@
-// Who may commit and fetch the offsets of a consumer group. Thread safety: pure functions.
+// Who may commit and fetch the offsets of a consumer or streams group. Thread safety: pure functions.
 #pragma once
 
 #include <cstdint>
@@ -8,6 +8,7 @@
 
 #include "base/uuid.h"
 #include "broker/groups/consumer/group.h"
+#include "broker/groups/streams/group.h"
 #include "protocol/error_code.h"
 
 namespace cordwood::broker::groups::consumer {
@@ -34,3 +35,16 @@ protocol::ErrorCode check_offset_fetch(const Group& group, const std::optional<s
                                        std::int32_t member_epoch);
 
 }  // namespace cordwood::broker::groups::consumer
+
+// The same rules for a streams group. It has no classic members, and a member holds the partitions of its active tasks.
+namespace cordwood::broker::groups::streams {
+
+using consumer::Committer;
+
+protocol::ErrorCode check_offset_commit(const Group& group, const Committer& committer);
+protocol::ErrorCode check_committed_partition(const Group& group, const Committer& committer, std::string_view topic,
+                                              std::int32_t partition);
+protocol::ErrorCode check_offset_fetch(const Group& group, const std::optional<std::string>& member_id,
+                                       std::int32_t member_epoch);
+
+}  // namespace cordwood::broker::groups::streams
