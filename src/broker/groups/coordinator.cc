@@ -12,6 +12,7 @@
 #include "broker/common/service_environment.h"
 #include "broker/coordinator/runtime.h"
 #include "broker/groups/classic/responses.h"
+#include "broker/groups/consumer/regex_resolver.h"
 #include "broker/groups/descriptions.h"
 #include "broker/groups/group_shard.h"
 #include "broker/groups/offsets/deletion.h"
@@ -24,9 +25,25 @@ namespace cordwood::broker::groups {
 
 using protocol::ErrorCode;
 
+// What groups need to know about a new image. A topic that was replaced counts as deleted and as created.
+struct TopicChanges {
+  bool has_created = false;
+  std::map<std::string, Uuid> deleted;
+};
+
 namespace {
 
 using ShardOperation = coordinator::Operation;
+
+TopicChanges topic_changes_between(const metadata::Image& before, const metadata::Image& after) {
+  TopicChanges changes;
+  for (const auto& [name, topic] : before.topics) {
+    const auto now = after.topics.find(name);
+    if (now == after.topics.end() || now->second->id != topic->id) changes.deleted.emplace(name, topic->id);
+  }
+  changes.has_created = after.topics.size() + changes.deleted.size() > before.topics.size();
+  return changes;
+}
 
 std::shared_ptr<GroupRuntime> make_group_runtime(const ServiceEnvironment& env, const PartitionTable& partitions,
                                                  PartitionFlusher& flusher,
@@ -163,7 +180,7 @@ void forget_topics_in_share_groups(const GroupRuntime& shards, std::set<Uuid> to
   if (topic_ids.empty()) return;
   const GroupCleanup cleanup = [ids = std::move(topic_ids)](GroupShard& groups, ShardOperation& operation,
                                                             const std::string& /*shard*/) {
-    if (!groups.store.share_groups().groups().empty()) groups.share.on_topics_deleted(ids, operation);
+    groups.share.on_topics_deleted(ids, operation);
   };
   for (const std::shared_ptr<coordinator::Shard>& shard : shards.all_shards()) start_cleanup(*shard, cleanup);
 }
@@ -283,6 +300,7 @@ Coordinator::~Coordinator() {
 
 Result<void> Coordinator::start() {
   features_.reload();
+  environment_->consumer.regex_resolver->note_new_topics(*env_.image());
   if (role_.has_followers()) {
     follow_leadership(*env_.image());
     schedule_offset_expiry(env_, shards_, deleted_topics_);
@@ -326,17 +344,18 @@ std::vector<std::shared_ptr<coordinator::Shard>> Coordinator::follow_leadership(
 
 void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
   features_.raisable().on_image(before, *after);
-  std::map<std::string, Uuid> deleted_topics;
+  on_topics_changed(topic_changes_between(before, *after), after);
+}
+
+void Coordinator::on_topics_changed(const TopicChanges& changes, const std::shared_ptr<const metadata::Image>& after) {
+  if (changes.has_created) environment_->consumer.regex_resolver->note_new_topics(*after);
   std::set<Uuid> deleted_ids;
-  for (const auto& [name, topic] : before.topics) {
-    const auto now = after->topics.find(name);
-    if (now != after->topics.end() && now->second->id == topic->id) continue;
-    deleted_topics.emplace(name, topic->id);
-    deleted_ids.insert(topic->id);
-    deleted_topics_->add(name, topic->id);
+  for (const auto& [name, id] : changes.deleted) {
+    deleted_ids.insert(id);
+    deleted_topics_->add(name, id);
   }
-  const bool has_deletions = !deleted_topics.empty();
-  const GroupCleanup cleanup = topic_deletion_cleanup(env_, std::move(deleted_topics), after, deleted_topics_);
+  const bool has_deletions = !changes.deleted.empty();
+  const GroupCleanup cleanup = topic_deletion_cleanup(env_, changes.deleted, after, deleted_topics_);
   if (role_.has_followers()) {
     // The writes wait for followers, which may need this broker's next image, so the metadata thread must not wait.
     // A new shard is left out: its previous coordinator may have accepted commits for a new topic of the same name.

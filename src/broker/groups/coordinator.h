@@ -56,6 +56,7 @@ namespace cordwood::broker::groups {
 class DeletedTopics;
 class GroupShard;
 struct GroupEnvironment;
+struct TopicChanges;
 namespace share {
 struct AdminDependencies;
 }
@@ -135,6 +136,8 @@ class Coordinator {
   const GroupRuntime& runtime() const { return *shards_; }
 
  private:
+  // Visits only the groups that the changes concern. `after` is the image that has them.
+  void on_topics_changed(const TopicChanges& changes, const std::shared_ptr<const metadata::Image>& after);
   // For a cluster member. Returns the shards that were there before and still are.
   std::vector<std::shared_ptr<coordinator::Shard>> follow_leadership(const metadata::Image& image);
 

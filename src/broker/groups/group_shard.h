@@ -28,12 +28,10 @@
 #include "broker/coordinator/state_machine.h"
 #include "broker/groups/caller.h"
 #include "broker/groups/classic/membership.h"
-#include "broker/groups/consumer/environment.h"
 #include "broker/groups/consumer/membership.h"
+#include "broker/groups/environments.h"
 #include "broker/groups/group_store.h"
-#include "broker/groups/share/environment.h"
 #include "broker/groups/share/membership.h"
-#include "broker/groups/streams/environment.h"
 #include "broker/groups/streams/membership.h"
 
 namespace cordwood::broker {

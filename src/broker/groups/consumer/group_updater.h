@@ -12,9 +12,9 @@
 #include "base/types.h"
 #include "broker/groups/assignors/assignor.h"
 #include "broker/groups/consumer/decisions.h"
-#include "broker/groups/consumer/environment.h"
 #include "broker/groups/consumer/group.h"
 #include "broker/groups/consumer/reconciliation.h"
+#include "broker/groups/environments.h"
 #include "broker/metadata/image.h"
 
 namespace cordwood::broker::coordinator {

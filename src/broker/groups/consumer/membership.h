@@ -11,9 +11,9 @@
 
 #include "broker/groups/caller.h"
 #include "broker/groups/consumer/admission.h"
-#include "broker/groups/consumer/environment.h"
 #include "broker/groups/consumer/group_updater.h"
 #include "broker/groups/consumer/regex_refresher.h"
+#include "broker/groups/environments.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/heartbeat.h"
 #include "protocol/messages/join_group.h"

@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "base/types.h"
-#include "broker/groups/consumer/environment.h"
 #include "broker/groups/consumer/group_updater.h"
 #include "broker/groups/consumer/regex_resolver.h"
+#include "broker/groups/environments.h"
 #include "broker/metadata/image.h"
 
 namespace cordwood::broker::groups::consumer {

@@ -47,9 +47,10 @@ std::optional<std::int64_t> RegexResolver::version_with_new_topics() const {
   return version_with_new_topics_;
 }
 
-void RegexResolver::set_version_with_new_topics(std::int64_t version) {
+void RegexResolver::note_new_topics(const metadata::Image& image) {
+  const std::int64_t version = image.next_offset.value - 1;
   const MutexLock lock(mu_);
-  version_with_new_topics_ = version;
+  version_with_new_topics_ = std::max(version, version_with_new_topics_.value_or(version));
 }
 
 void RegexResolver::continue_job(const std::shared_ptr<Job>& job) {

@@ -51,9 +51,9 @@ class RegexResolver : public std::enable_shared_from_this<RegexResolver> {
                Done done);
 
   // The version of the metadata in which a topic was last created. An older result may lack that topic. It is absent
-  // unless a group coordinator sets it.
+  // until the group coordinator calls note_new_topics().
   std::optional<std::int64_t> version_with_new_topics() const;
-  void set_version_with_new_topics(std::int64_t version);
+  void note_new_topics(const metadata::Image& image);
 
  private:
   struct Job;

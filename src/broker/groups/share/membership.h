@@ -11,7 +11,7 @@
 
 #include "base/uuid.h"
 #include "broker/groups/caller.h"
-#include "broker/groups/share/environment.h"
+#include "broker/groups/environments.h"
 #include "broker/groups/share/records.h"
 #include "broker/groups/share/scope.h"
 #include "broker/groups/share/state_tracker.h"

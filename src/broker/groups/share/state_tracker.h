@@ -18,7 +18,7 @@
 #include <string>
 
 #include "base/uuid.h"
-#include "broker/groups/share/environment.h"
+#include "broker/groups/environments.h"
 #include "broker/groups/share/scope.h"
 #include "broker/groups/share/state_partitions.h"
 #include "broker/groups/share/state_requests.h"

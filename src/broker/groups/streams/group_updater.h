@@ -9,7 +9,7 @@
 
 #include "broker/configs/groups/streams_group_settings.h"
 #include "broker/coordinator/operation.h"
-#include "broker/groups/streams/environment.h"
+#include "broker/groups/environments.h"
 #include "broker/groups/streams/group.h"
 #include "broker/groups/streams/status.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "broker/groups/caller.h"
-#include "broker/groups/streams/environment.h"
+#include "broker/groups/environments.h"
 
 namespace cordwood::protocol {
 struct StreamsGroupHeartbeatRequest;
