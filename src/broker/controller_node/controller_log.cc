@@ -6,11 +6,13 @@
 #include <utility>
 #include <variant>
 
-#include "broker/metadata/apply.h"
+#include "base/check.h"
 #include "broker/metadata/controller/broker_lifecycle.h"
+#include "broker/metadata/controller/decision_index.h"
 #include "broker/metadata/controller/deferred_start.h"
 #include "broker/metadata/controller/sole_voter.h"
 #include "broker/metadata/features.h"
+#include "broker/metadata/image_chain.h"
 #include "broker/metadata/log/start_reserve.h"
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
@@ -53,7 +55,13 @@ Result<void> ControllerLog::load() {
 
   log_ = TRY(metadata::MetadataLog::open(environment_, loaded, options_.log));
   latest_snapshot_ = loaded.snapshot;
-  newest_ = std::make_shared<metadata::Image>(loaded.image);
+  images_ = std::make_unique<metadata::ImageChain>(loaded.image);
+  index_ = std::make_unique<metadata::DecisionIndex>(loaded.image);
+  newest_ = images_->image();
+  {
+    MutexLock lock(mu_);
+    committed_ = newest_;
+  }
   TRY(begin_epoch(loaded));
   TRY(write(std::move(first_records), metadata::Atomic::no));
   const metadata::BrokerIdentity us{.node_id = options_.node_id,
@@ -73,30 +81,40 @@ Result<void> ControllerLog::begin_epoch(const metadata::LoadedMetadata& loaded) 
   if (!loaded.in_transaction) return {};
   // The replay has dropped the records of the open transaction. Observers must drop them too.
   TRY(log_->append({{metadata::AbortTransactionRecord{"Controller failover"}, 0}}, epoch_, 0, metadata::Atomic::no));
-  auto next = std::make_shared<metadata::Image>(*newest_);
-  next->next_offset = log_->end();
-  newest_ = std::move(next);
+  advance({});
   return {};
 }
 
 Result<void> ControllerLog::write(std::span<const metadata::ControlRecord> records) {
   if (const Result<void> written = log_->append(records, epoch_); !written) return append_failed(written.error());
-  metadata::ImageBuilder builder(*newest_);
-  for (const metadata::ControlRecord& record : records) builder.apply(record);
-  builder.set_position(log_->end(), epoch_);
-  newest_ = std::make_shared<metadata::Image>(builder.take());
+  for (const metadata::ControlRecord& record : records) unflushed_.add(record);
+  advance(metadata::delta_of(*newest_, records));
   return {};
 }
 
 Result<void> ControllerLog::write(std::vector<metadata::MetadataRecord> records, metadata::Atomic atomic) {
   if (records.empty()) return {};
-  // Records that contradict the image must never reach the log, so they are applied first.
-  metadata::Image next = TRY(metadata::apply(*newest_, records, epoch_));
+  // This comes first, because records that contradict the image must never reach the log.
+  metadata::ImageDelta delta = TRY(metadata::delta_of(*newest_, records));
   const auto written = log_->append(std::move(records), epoch_, newest_->metadata_version(), atomic);
   if (!written) return append_failed(written.error());
-  next.next_offset = log_->end();
-  newest_ = std::make_shared<metadata::Image>(std::move(next));
+  const std::shared_ptr<const metadata::Image> base = committed();
+  for (const metadata::MetadataRecord& record : *written) {
+    const Result<void> added = unflushed_.add(*base, record);
+    CHECK(added.has_value(), "a valid record contradicts the unflushed ones: {}", added.error().message());
+  }
+  advance(std::move(delta));
   return {};
+}
+
+// Call it after each append, with the delta of its records.
+void ControllerLog::advance(metadata::ImageDelta delta) {
+  delta.next_offset = log_->end();
+  delta.epoch = epoch_;
+  unflushed_.set_position(log_->end(), epoch_);
+  index_->apply(*newest_, delta);
+  images_->advance(std::move(delta));
+  newest_ = images_->image();
 }
 
 // kraft.version is stored in control records (KIP-853). Kafka writes a NoOpRecord in place of its FeatureLevelRecord.
@@ -126,10 +144,13 @@ Result<void> ControllerLog::flush() {
   if (closed_because_) return *closed_because_;
   if (!has_unflushed_records()) return {};
   if (const Result<void> flushed = log_->flush(); !flushed) return fail(flushed.error());
+  const std::shared_ptr<const metadata::Image> before = committed();
   {
     MutexLock lock(mu_);
     committed_ = newest_;
   }
+  const metadata::ImageDelta delta = unflushed_.take(*before);
+  if (on_commit_) on_commit_({*before, newest_, delta});
   snapshot_if_due();
   return {};
 }
@@ -151,6 +172,7 @@ void ControllerLog::apply_retention() {
 
 void ControllerLog::maintain() {
   if (!is_open()) return;
+  images_->trim();
   snapshot_if_due();
   apply_retention();
   if (is_open()) metadata::keep_start_reserve(*environment_.fs, identity_.metadata_dir);

@@ -11,13 +11,21 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
 #include "base/result.h"
 #include "broker/config.h"
 #include "broker/metadata/controller/directory_identity.h"
+#include "broker/metadata/detail/delta_builder.h"
 #include "broker/metadata/log/metadata_log.h"
+#include "broker/metadata/metadata_source.h"
+
+namespace cordwood::broker::metadata {
+class DecisionIndex;
+class ImageChain;
+}  // namespace cordwood::broker::metadata
 
 namespace cordwood::broker::controller_node {
 
@@ -34,6 +42,8 @@ class ControllerLog {
   Result<void> append(std::vector<metadata::MetadataRecord> records);
   // Commits all appends, and writes a snapshot if one is due. Errors: closed.
   Result<void> flush();
+  // `listener` runs in each later flush() that commits something.
+  void on_commit(metadata::MetadataSource::ChangeListener listener) { on_commit_ = std::move(listener); }
   // Writes a snapshot if one is due, deletes old snapshots and segments, and refills the reserved disk space.
   void maintain();
   // Flush first. Unlocks the directory.
@@ -44,6 +54,8 @@ class ControllerLog {
   // The pointer keeps the image alive across an append.
   std::shared_ptr<const metadata::Image> newest() const { return newest_; }
   std::shared_ptr<const metadata::Image> committed() const;
+  // The index of newest().
+  const metadata::DecisionIndex& index() const { return *index_; }
 
   const std::string& cluster_id() const { return identity_.cluster_id; }
   Uuid directory_id() const { return identity_.metadata_directory_id; }
@@ -61,6 +73,7 @@ class ControllerLog {
   Result<void> begin_epoch(const metadata::LoadedMetadata& loaded);
   Result<void> write(std::vector<metadata::MetadataRecord> records, metadata::Atomic atomic);
   Result<void> write(std::span<const metadata::ControlRecord> records);
+  void advance(metadata::ImageDelta delta);
   Result<void> upgrade_kraft_version(std::vector<metadata::MetadataRecord>& records);
   void snapshot_if_due();
   void apply_retention();
@@ -74,7 +87,11 @@ class ControllerLog {
   std::int32_t epoch_ = 0;
   std::optional<metadata::SnapshotId> latest_snapshot_;
   std::optional<Error> closed_because_;
-  std::shared_ptr<const metadata::Image> newest_;
+  std::shared_ptr<const metadata::Image> newest_;  // of images_
+  std::unique_ptr<metadata::ImageChain> images_;
+  std::unique_ptr<metadata::DecisionIndex> index_;
+  metadata::DeltaBuilder unflushed_;  // from committed_ to newest_
+  metadata::MetadataSource::ChangeListener on_commit_;
 
   mutable Mutex mu_;
   std::shared_ptr<const metadata::Image> committed_ GUARDED_BY(mu_);

@@ -1,16 +1,15 @@
-// broker/metadata/apply.h — metadata records make an Image: the only place where what the cluster is changes.
+// broker/metadata/apply.h — builds a whole Image from metadata records, as a start and the offline tools do.
 //
-// Replay after a restart and running are this one function. A metadata transaction (BeginTransaction ... EndTransaction)
-// takes effect when its end is seen, all at once, and not at all when it is aborted.
+// A running node interprets records by the same code (detail/delta_builder.h), but does not copy its image for each
+// change (image_chain.h). A metadata transaction takes effect when its end is seen, and not at all when it is aborted.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
-#include <unordered_map>
-#include <vector>
+#include <utility>
 
 #include "base/result.h"
+#include "broker/metadata/detail/delta_builder.h"
 #include "broker/metadata/log/control_record.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/metadata_record.h"
@@ -33,52 +32,18 @@ class ImageBuilder {
   void set_position(Offset next_offset, std::int32_t epoch);
 
   // Records of a transaction that was begun and not ended are held back.
-  bool in_transaction() const { return pending_.has_value(); }
-  const std::string& transaction_name() const { return transaction_name_; }
+  bool in_transaction() const { return changes_.in_transaction(); }
+  const std::string& transaction_name() const { return changes_.transaction_name(); }
 
   // The image so far, valid until the next apply().
-  const Image& image() const { return image_; }
+  const Image& image() const;
   // Hands the image out; the builder is empty afterwards.
   Image take();
 
  private:
-  Result<void> apply_now(const MetadataRecord& record);
-  Result<void> change(const RegisterBrokerRecord& record);
-  Result<void> change(const UnregisterBrokerRecord& record);
-  Result<void> change(const TopicRecord& record);
-  Result<void> change(const PartitionRecord& record);
-  Result<void> change(const ConfigRecord& record);
-  Result<void> change(const PartitionChangeRecord& record);
-  Result<void> change(const FenceBrokerRecord& record);
-  Result<void> change(const UnfenceBrokerRecord& record);
-  Result<void> change(const RemoveTopicRecord& record);
-  Result<void> change(const DelegationTokenRecord& record);
-  Result<void> change(const UserScramCredentialRecord& record);
-  Result<void> change(const FeatureLevelRecord& record);
-  Result<void> change(const ClientQuotaRecord& record);
-  Result<void> change(const ProducerIdsRecord& record);
-  Result<void> change(const BrokerRegistrationChangeRecord& record);
-  Result<void> change(const AccessControlEntryRecord& record);
-  Result<void> change(const RemoveAccessControlEntryRecord& record);
-  Result<void> change(const NoOpRecord& record);
-  Result<void> change(const ZkMigrationRecord& record);
-  Result<void> change(const RemoveUserScramCredentialRecord& record);
-  Result<void> change(const BeginTransactionRecord& record);
-  Result<void> change(const EndTransactionRecord& record);
-  Result<void> change(const AbortTransactionRecord& record);
-  Result<void> change(const RemoveDelegationTokenRecord& record);
-  Result<void> change(const RegisterControllerRecord& record);
-  Result<void> change(const ClearElrRecord& record);
-  Result<void> change(const UnregisterControllerRecord& record);
-
-  // The topic as something to change: a copy of its own the first time, the same again afterwards. Null when unknown.
-  TopicState* writable_topic(Uuid id);
-  Result<BrokerRegistration*> registered(std::int32_t id, std::int64_t epoch, const char* record_name);
-
-  Image image_;
-  std::unordered_map<Uuid, std::shared_ptr<TopicState>> owned_;  // topics of image_ that nobody else holds
-  std::optional<std::vector<MetadataRecord>> pending_;           // of the open transaction
-  std::string transaction_name_;
+  // image() moves the changes into the image.
+  mutable Image image_;
+  mutable DeltaBuilder changes_;
 };
 
 // The image after `records`, which must hold whole transactions only and take the offsets from `base.next_offset` on.

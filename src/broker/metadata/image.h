@@ -1,7 +1,7 @@
-// broker/metadata/image.h — what the cluster is: one immutable value, replaced whole per batch of metadata records.
+// broker/metadata/image.h — what the cluster is at one offset of the metadata log: an immutable value.
 //
-// Replay after a restart and running are the same function, apply(). Nothing above the Image knows whether its records
-// came from our own Controller or, later, from a remote one. Record formats: docs/contributing/formats/metadata_log.md.
+// An image never changes while anyone holds a shared_ptr to it. Afterwards a later image may reuse its memory, so an
+// address identifies an image only while you hold it. Record formats: docs/contributing/formats/metadata_log.md.
 // Threads: a shared_ptr<const Image> is safe for all.
 #pragma once
 

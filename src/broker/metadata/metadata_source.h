@@ -10,8 +10,9 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 
 namespace cordwood::storage {
 class PartitionLog;
@@ -23,6 +24,8 @@ class MetadataSource {
  public:
   // Runs on the metadata thread after image() has changed. `after` may be many changes ahead of `before`.
   using Listener = std::function<void(const Image& before, const std::shared_ptr<const Image>& after)>;
+  // The same, for a listener that needs to know what has changed.
+  using ChangeListener = std::function<void(const ImageChange& change)>;
 
   virtual ~MetadataSource() = default;
 
@@ -38,6 +41,12 @@ class MetadataSource {
 
   // Listeners run in the order in which they were added.
   virtual void add_listener(Listener listener) = 0;
+  // The default compares the two images. Cordwood's own sources have the delta already.
+  virtual void add_change_listener(ChangeListener listener) {
+    add_listener([listener = std::move(listener)](const Image& before, const std::shared_ptr<const Image>& after) {
+      listener({before, after, compare_images(before, *after)});
+    });
+  }
   // Runs `task` on the metadata thread, between two changes of the image. It may be dropped once the source has
   // stopped.
   virtual void run_between_changes(std::function<void(const Image&)> task) = 0;

@@ -10,12 +10,14 @@
 
 #include "base/mutex.h"
 #include "broker/lifecycle/worker_executor.h"
-#include "broker/metadata/apply.h"
 #include "broker/metadata/controller/broker_lifecycle.h"
+#include "broker/metadata/controller/decision_index.h"
 #include "broker/metadata/controller/deferred_start.h"
 #include "broker/metadata/controller/directory_identity.h"
 #include "broker/metadata/controller/sole_voter.h"
+#include "broker/metadata/detail/delta_builder.h"
 #include "broker/metadata/features.h"
+#include "broker/metadata/image_chain.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/log/start_reserve.h"
 #include "storage/directory_files.h"
@@ -48,9 +50,10 @@ struct Controller::Impl {
 
   // The controller's thread alone, after open().
   std::unique_ptr<MetadataLog> log;
-  std::vector<Listener> listeners;
+  std::vector<ChangeListener> listeners;
   std::optional<Error> ended;  // shut down, or the metadata log failed
-  ImagePtr logged;             // what the log holds; differs from the published image while the start is deferred
+  ImageChain images;           // a change is staged from its append until it is published
+  DecisionIndex index;         // of logged()
   std::int32_t own_epoch = 0;  // the raft epoch that this start begins
   bool voters_in_log = false;
   bool transaction_left_open = false;  // by the previous process
@@ -71,13 +74,23 @@ struct Controller::Impl {
     return published;
   }
 
-  void publish(const ImagePtr& next) {
-    ImagePtr before;
+  // What the log holds. It differs from the published image until a flush, and while the start is deferred.
+  const Image& logged() { return images.preview(); }
+
+  // Publishes the log up to `end`, or else `provisional` if that is not null.
+  void publish(Offset end, const ImagePtr& provisional = nullptr) {
+    images.advance_to(end);
+    const ImagePtr before = image();
+    const ImagePtr after = provisional ? provisional : images.image();
+    if (after == before) return;
     {
       MutexLock lock(mu);
-      before = std::exchange(published, next);
+      published = after;
     }
-    for (const Listener& listener : listeners) listener(*before, next);
+    if (listeners.empty()) return;
+    const std::shared_ptr<const ImageDelta> delta =
+        provisional ? std::make_shared<const ImageDelta>(compare_images(*before, *after)) : images.delta_since(before);
+    for (const ChangeListener& listener : listeners) listener({*before, after, *delta});
   }
 
   BrokerIdentity this_broker() {
@@ -121,17 +134,18 @@ struct Controller::Impl {
     own_epoch = loaded.epoch + 1;
     voters_in_log = loaded.voters_in_log;
     transaction_left_open = loaded.in_transaction;
-    logged = std::make_shared<Image>(std::move(loaded.image));
+    index = DecisionIndex(loaded.image);
+    images = ImageChain(std::move(loaded.image));
     if (!loaded.has_records) {
       // A new cluster exists only once its first records are written, so this start cannot be deferred.
       TRY(begin_epoch());
       TRY(write(std::move(first_records), Atomic::no));
-    } else if (has_space_beyond_reserve(max_size_of_start(*logged))) {
+    } else if (has_space_beyond_reserve(max_size_of_start(logged()))) {
       TRY(defer_if_full(begin_epoch()));
     } else {
       start_is_deferred = true;
     }
-    publish(logged);
+    publish(log->end());
     return {};
   }
 
@@ -149,18 +163,11 @@ struct Controller::Impl {
   // before. Not flushed: nobody is told of it before unfence().
   Result<void> begin_epoch() {
     if (epoch == own_epoch) return {};
-    const QuorumState state = sole_voter_state(*logged, options.node_id, own_epoch);
+    const QuorumState state = sole_voter_state(logged(), options.node_id, own_epoch);
     // If the file stays behind, the log's epoch counts, in Kafka too.
     TRY(storage::found_room(write_quorum_state(*env.fs, log->log()->directory(), state)));
 
-    ImageBuilder builder(*logged);
-    const std::vector<ControlRecord> control = epoch_start_records(*logged, options, voters_in_log);
-    const Result<void> written = log->append(std::span<const ControlRecord>(control), own_epoch);
-    if (!written) return append_failed(written.error());
-    epoch = own_epoch;
-    for (const ControlRecord& record : control) builder.apply(record);
-    builder.set_position(log->end(), epoch);
-    logged = std::make_shared<Image>(builder.take());
+    TRY(write_control(epoch_start_records(logged(), options, voters_in_log), own_epoch));
     return abort_open_transaction();
   }
 
@@ -171,9 +178,7 @@ struct Controller::Impl {
     const auto written = log->append(std::move(abort), epoch, 0, Atomic::no);
     if (!written) return append_failed(written.error());
     transaction_left_open = false;
-    auto next = std::make_shared<Image>(*logged);
-    next->next_offset = log->end();
-    logged = std::move(next);
+    stage({});
     return {};
   }
 
@@ -190,22 +195,36 @@ struct Controller::Impl {
 
   // A lack of space or descriptors is no failure as long as no batch of the operation has reached the log.
   Error append_failed(const Error& why) {
-    if (storage::is_shortage(why) && log->end() == logged->next_offset) return why;
+    if (storage::is_shortage(why) && log->end() == logged().next_offset) return why;
     fail(why);
     return *ended;
   }
 
-  // Appends one operation and advances `logged`. Not durable and not published yet.
+  // Call it after each append, with the delta of its records.
+  void stage(ImageDelta delta) {
+    if (epoch != logged().epoch) delta.epoch = epoch;
+    delta.next_offset = log->end();
+    index.apply(logged(), delta);
+    images.stage(std::move(delta));
+  }
+
+  // Appends one operation and advances logged(). Not durable and not published yet.
   Result<void> write(std::vector<MetadataRecord> records, Atomic atomic) {
     if (ended) return *ended;
     if (records.empty()) return {};
     TRY(abort_open_transaction());
-    // Applied before it is written: records that contradict the image must never reach the log.
-    Image next = TRY(apply(*logged, records, epoch));
-    const auto written = log->append(std::move(records), epoch, logged->metadata_version(), atomic);
+    // This comes first, because records that contradict the image must never reach the log.
+    ImageDelta delta = TRY(delta_of(logged(), records));
+    const auto written = log->append(std::move(records), epoch, logged().metadata_version(), atomic);
     if (!written) return append_failed(written.error());
-    next.next_offset = log->end();
-    logged = std::make_shared<Image>(std::move(next));
+    stage(std::move(delta));
+    return {};
+  }
+
+  Result<void> write_control(std::span<const ControlRecord> records, std::int32_t in_epoch) {
+    if (const Result<void> written = log->append(records, in_epoch); !written) return append_failed(written.error());
+    epoch = in_epoch;
+    stage(delta_of(logged(), records));
     return {};
   }
 
@@ -216,14 +235,7 @@ struct Controller::Impl {
       const auto* feature = std::get_if<FeatureLevelRecord>(&record.body);
       if (feature == nullptr || feature->name != kKRaftVersion) continue;
       TRY(abort_open_transaction());
-      const std::vector<ControlRecord> control =
-          kraft_upgrade_records(options, identity.metadata_directory_id, feature->feature_level);
-      const Result<void> written = log->append(std::span<const ControlRecord>(control), epoch);
-      if (!written) return append_failed(written.error());
-      ImageBuilder builder(*logged);
-      for (const ControlRecord& each : control) builder.apply(each);
-      builder.set_position(log->end(), epoch);
-      logged = std::make_shared<Image>(builder.take());
+      TRY(write_control(kraft_upgrade_records(options, identity.metadata_directory_id, feature->feature_level), epoch));
       voters_in_log = true;
       record = {NoOpRecord{}, 0};
     }
@@ -234,7 +246,7 @@ struct Controller::Impl {
     return claim_metadata_space(*env.fs, identity.metadata_dir, size + kKeptForDeletions);
   }
 
-  // Appends a submitted change if the disk has space for it, and returns the image to publish after it.
+  // Appends a submitted change if the disk has space for it, and returns provisional() after it.
   Result<ImagePtr> append(std::vector<MetadataRecord> records) {
     if (ended) return *ended;
     const ByteCount size = max_size_in_log(records);
@@ -255,7 +267,7 @@ struct Controller::Impl {
       TRY(write(std::move(records), Atomic::yes));
       reported_full_disk = false;
     }
-    return image_to_publish();
+    return provisional();
   }
 
   void report_rejection(const Error& why) {
@@ -276,9 +288,9 @@ struct Controller::Impl {
 
   struct Done {
     std::function<void(const Result<ImagePtr>&)> function;
-    ImagePtr image;                // after its records; the one before when it has none
-    std::optional<Error> refused;  // it alone, by apply() or for lack of space
-    bool changed = false;
+    std::optional<Offset> end;     // of its records, if it has written any
+    ImagePtr provisional;          // after them
+    std::optional<Error> refused;  // it alone, for a contradiction or for lack of space
   };
 
   // Runs everything that waits: decides one after the other, each on the image of the one before, writes all, flushes
@@ -290,12 +302,12 @@ struct Controller::Impl {
       batch.swap(waiting);
       drain_posted = false;
     }
-    ImagePtr pending = image();
+    ImagePtr basis = image();  // of the next decision; null stands for logged()
     std::vector<Done> results;
     bool wrote = false;
     for (Decide& decide : batch) {
-      Decision decision = decide(*pending);
-      Done& result = results.emplace_back(Done{std::move(decision.done), pending, std::nullopt, false});
+      Decision decision = decide(basis ? *basis : logged());
+      Done& result = results.emplace_back(Done{.function = std::move(decision.done)});
       if (decision.records.empty()) continue;
       Result<ImagePtr> next = append(std::move(decision.records));
       if (!next) {
@@ -303,8 +315,8 @@ struct Controller::Impl {
         result.refused = next.error();
         continue;
       }
-      result.image = pending = *next;
-      result.changed = true;
+      result.end = log->end();
+      result.provisional = basis = *next;
       wrote = true;
     }
     std::optional<Error> lost = ended;
@@ -312,11 +324,9 @@ struct Controller::Impl {
       if (Result<void> flushed = flush(); !flushed) lost = flushed.error();
     }
     for (Done& result : results) {
-      Result<ImagePtr> outcome = result.image;
-      if (lost) outcome = *lost;
-      if (result.refused) outcome = *result.refused;
-      if (outcome && result.changed) publish(result.image);
-      if (result.function) result.function(outcome);
+      const std::optional<Error>& error = result.refused ? result.refused : lost;
+      if (!error && result.end) publish(*result.end, result.provisional);
+      if (result.function) result.function(error ? Result<ImagePtr>(*error) : Result<ImagePtr>(image()));
     }
     if (wrote && !lost && snapshot_is_due()) take_snapshot();
   }
@@ -326,7 +336,7 @@ struct Controller::Impl {
   }
 
   void take_snapshot() {
-    Result<void> written = log->write_snapshot(*logged);
+    Result<void> written = log->write_snapshot(logged());
     if (!written) {
       // The log is whole without it; the next change tries again.
       env.logger->warn("Cannot write a metadata snapshot: {}", written.error().message());
@@ -343,6 +353,7 @@ struct Controller::Impl {
   void keep_house() {
     complete_deferred_start();
     if (ended) return;
+    images.trim();
     if (snapshot_is_due()) {
       take_snapshot();
     } else {
@@ -397,7 +408,7 @@ struct Controller::Impl {
   // One operation of the broker's own life, not flushed.
   Result<void> step(std::vector<MetadataRecord> records) {
     TRY(write(std::move(records), Atomic::no));
-    if (!start_is_deferred && logged != image()) publish(logged);
+    if (!start_is_deferred) publish(log->end());
     return {};
   }
 
@@ -415,9 +426,10 @@ struct Controller::Impl {
     };
   }
 
-  Result<ImagePtr> image_to_publish() {
-    if (!start_is_deferred || !serving) return logged;
-    Result<Image> image = provisional_image(*logged, this_broker(), last_stop, directory_of(), offline_directories());
+  // The image that is published in place of logged() while a deferred start serves. Otherwise it is null.
+  Result<ImagePtr> provisional() {
+    if (!start_is_deferred || !serving) return ImagePtr();
+    Result<Image> image = provisional_image(logged(), this_broker(), last_stop, directory_of(), offline_directories());
     if (image) return ImagePtr(std::make_shared<Image>(std::move(*image)));
     fail(image.error());
     return *ended;
@@ -427,13 +439,13 @@ struct Controller::Impl {
     BrokerIdentity us = this_broker();
     BrokerIdentity controller = us;
     controller.incarnation = Uuid::random(*env.random);
-    TRY(step(controller_registration(*logged, controller)));
-    TRY(step(fence_the_dead(*logged, options.node_id)));
-    return step(broker_registration(*logged, us, last_stop));
+    TRY(step(controller_registration(logged(), controller)));
+    TRY(step(fence_the_dead(logged(), options.node_id)));
+    return step(broker_registration(logged(), us, last_stop));
   }
 
   Result<void> write_unfencing() {
-    std::vector<MetadataRecord> records = unfencing(*logged, options.node_id, directory_of(), offline_directories());
+    std::vector<MetadataRecord> records = unfencing(logged(), options.node_id, directory_of(), offline_directories());
     if (records.empty() && !ended) return Error{Errc::invalid, "this broker has not registered"};
     return write(std::move(records), Atomic::no);
   }
@@ -447,7 +459,8 @@ struct Controller::Impl {
     if (!start_is_deferred) TRY(defer_if_full(write_unfencing()));
     TRY(flush());
     serving = true;
-    publish(TRY(image_to_publish()));
+    const ImagePtr next = TRY(provisional());
+    publish(log->end(), next);
     if (start_is_deferred) {
       env.logger->warn("The disk of the metadata log in {} is too full to record this start. Partitions are served under "
                        "their previous leader epochs until there is space. Delete topics or records, or free some space",
@@ -460,7 +473,7 @@ struct Controller::Impl {
 
   // Publishes only the final image, so that clients never see the partitions without a leader.
   void complete_deferred_start() {
-    if (ended || !start_is_deferred || !serving || !has_space_beyond_reserve(max_size_of_start(*logged))) return;
+    if (ended || !start_is_deferred || !serving || !has_space_beyond_reserve(max_size_of_start(logged()))) return;
     Result<void> written = begin_epoch();
     if (written) written = write_registration();
     if (written) written = write_unfencing();
@@ -471,16 +484,16 @@ struct Controller::Impl {
       env.logger->info(
           "The metadata log has free space again. This start has been recorded, and the leader epochs have advanced");
     }
-    if (const Result<ImagePtr> next = image_to_publish()) publish(*next);
+    if (const Result<ImagePtr> next = provisional()) publish(log->end(), *next);
   }
 
   // Without these records the next start fences the broker itself, as it does after a kill.
   Result<void> write_stop() {
     if (start_is_deferred) return {};
-    std::vector<MetadataRecord> records = controlled_shutdown(*logged, options.node_id);
+    std::vector<MetadataRecord> records = controlled_shutdown(logged(), options.node_id);
     if (!has_space_beyond_reserve(max_size_in_log(records))) return {};
     TRY(step(std::move(records)));
-    return step(final_fencing(*logged, options.node_id));
+    return step(final_fencing(logged(), options.node_id));
   }
 
   Result<std::int64_t> shut_down() {
@@ -488,7 +501,7 @@ struct Controller::Impl {
     TRY(storage::found_room(write_stop()));
     TRY(flush());
     // The stored registration is that of an earlier process. If it stopped uncleanly, the next start must still know.
-    const std::int64_t broker_epoch = start_is_deferred && last_stop == LastStop::unclean ? -1 : epoch_of(*logged);
+    const std::int64_t broker_epoch = start_is_deferred && last_stop == LastStop::unclean ? -1 : epoch_of(logged());
     ended = closed_error();
     TRY(log->close_cleanly());
     if (identity.is_separate) {
@@ -535,6 +548,10 @@ std::shared_ptr<const storage::PartitionLog> Controller::metadata_log() const { 
 std::vector<Uuid> Controller::online_directories() const { return impl_->online_directories(); }
 
 void Controller::add_listener(Listener listener) {
+  add_change_listener([listener = std::move(listener)](const ImageChange& change) { listener(change.before, change.after); });
+}
+
+void Controller::add_change_listener(ChangeListener listener) {
   impl_->run([&] {
     impl_->listeners.push_back(std::move(listener));
     return 0;
@@ -542,6 +559,8 @@ void Controller::add_listener(Listener listener) {
 }
 
 void Controller::submit(Decide decide) { impl_->submit(std::move(decide)); }
+
+const DecisionIndex& Controller::index() const { return impl_->index; }
 
 void Controller::wait_until_idle() {
   impl_->run([] { return true; });

@@ -2,7 +2,7 @@
 //
 // A change is submitted as a pure function from the present Image to records and an outcome; the controller's own thread
 // runs it, appends the records to __cluster_metadata-0, waits for the disk, applies them to make the next Image, tells
-// the listeners, and only then reports the outcome. Replay at start is apply() alone, so a restart cannot disagree.
+// the listeners, and only then reports the outcome. A start replays the records by the same code, so it cannot disagree.
 //
 // A full disk does not stop it: a change that does not fit is rejected with Errc::no_space, and a start whose records do not
 // fit is deferred (deferred_start.h).
@@ -28,6 +28,8 @@
 #include "storage/manager/log_manager.h"
 
 namespace cordwood::broker::metadata {
+
+class DecisionIndex;
 
 struct ControllerOptions {
   NodeId node_id;
@@ -82,11 +84,14 @@ class Controller final : public MetadataSource {
 
   // Listeners are called with each committed change, before its done().
   void add_listener(Listener listener) override;
+  void add_change_listener(ChangeListener listener) override;
   void run_between_changes(std::function<void(const Image&)> task) override;
   // Returns when everything that was submitted is done. Do not call it on the controller's thread.
   void wait_until_idle();
   // After shut_down() or a failure of the metadata log, `decide` still runs and its done() gets the error.
   void submit(Decide decide);
+  // The index of the image that a decision gets. Use it only inside a decision.
+  const DecisionIndex& index() const;
 
   // Registers this broker (fenced), as Kafka's 5.2/5.3 sequences have it. Blocks until committed.
   Result<void> register_broker();

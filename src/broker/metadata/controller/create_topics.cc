@@ -21,10 +21,33 @@ using RequestedTopic = protocol::CreateTopicsRequest::Topic;
 constexpr std::int32_t kDefault = -1;  // partition count or replication factor left to the broker
 constexpr const char* kMinInsyncReplicas = "min.insync.replicas";
 
-// Existing names by what they collide as. Names of one request do not collide with each other (seen on Kafka 4.4.0).
-using CollisionKeys = std::map<std::string, std::set<std::string>>;
+// The characters that count as the same as `c`, in ascending order.
+std::string same_in_metrics(char c) { return c == '.' || c == '_' ? "._" : std::string(1, c); }
+std::string same_ignoring_case(char c) {
+  const char lower = ascii_lower(c);
+  return lower >= 'a' && lower <= 'z' ? std::string{static_cast<char>(lower - 'a' + 'A'), lower} : std::string(1, c);
+}
 
-std::optional<Refusal> check_name(const Image& image, const std::string& name, const CollisionKeys& collisions) {
+// Returns the first topic whose name is a spelling of `name` that starts with `prefix`. The sorted names serve as a
+// trie: a spelling is pursued only as long as some topic starts with it.
+std::optional<std::string> find_spelling(const Image& image, const std::string& name, std::string (*alternatives)(char),
+                                         std::string prefix = "") {
+  while (prefix.size() < name.size()) {
+    const std::string choices = alternatives(name[prefix.size()]);
+    if (choices.size() == 1) {
+      prefix += choices;
+      continue;
+    }
+    const auto first = image.topics.lower_bound(prefix);
+    if (first == image.topics.end() || !first->first.starts_with(prefix)) return std::nullopt;
+    if (auto found = find_spelling(image, name, alternatives, prefix + choices.front())) return found;
+    prefix += choices.back();
+  }
+  return image.topics.contains(prefix) ? std::optional(prefix) : std::nullopt;
+}
+
+// Names of one request do not collide with each other (seen on Kafka 4.4.0).
+std::optional<Refusal> check_name(const Image& image, const std::string& name) {
   if (name == kClusterMetadata) {
     return Refusal{ErrorCode::INVALID_REQUEST,
                    fmt::format("Creation of internal topic {} is prohibited.", kClusterMetadata)};
@@ -33,10 +56,9 @@ std::optional<Refusal> check_name(const Image& image, const std::string& name, c
   if (image.topics.contains(name)) {
     return Refusal{ErrorCode::TOPIC_ALREADY_EXISTS, fmt::format("Topic '{}' already exists.", name)};
   }
-  auto at = collisions.find(collision_key(name));
-  if (at != collisions.end()) {
+  if (const std::optional<std::string> other = find_spelling(image, name, same_in_metrics)) {
     return Refusal{ErrorCode::INVALID_TOPIC_EXCEPTION,
-                   fmt::format("Topic '{}' collides with existing topic: {}", name, *at->second.begin())};
+                   fmt::format("Topic '{}' collides with existing topic: {}", name, *other)};
   }
   return std::nullopt;
 }
@@ -53,21 +75,16 @@ bool would_share_directories(io::FileSystem& files, const io::Path& log_dir, con
 // The names of the existing topics and of those that a request has created so far.
 class NamesIgnoringCase {
  public:
-  NamesIgnoringCase(const Image& image, const std::vector<RequestedTopic>& requested, const TopicRules& rules)
-      : image_(image), rules_(rules) {
-    Names wanted;
-    for (const RequestedTopic& topic : requested) wanted.insert(topic.name);
-    for (const auto& [name, topic] : image.topics) {
-      if (wanted.contains(name)) add(name);
-    }
-  }
+  NamesIgnoringCase(const Image& image, const TopicRules& rules) : image_(image), rules_(rules) {}
 
   // `name` must outlive this object.
-  void add(std::string_view name) { taken_.insert(name); }
+  void add(std::string_view name) { created_.insert(name); }
 
   std::optional<Refusal> check(const std::string& name) const {
-    const auto other = taken_.find(name);
-    if (rules_.files == nullptr || other == taken_.end()) return std::nullopt;
+    if (rules_.files == nullptr) return std::nullopt;
+    std::optional<std::string> other = find_spelling(image_, name, same_ignoring_case);
+    if (const auto created = created_.find(name); !other && created != created_.end()) other = std::string(*created);
+    if (!other) return std::nullopt;
     const auto is_shared = [&](const io::Path& log_dir) {
       return would_share_directories(*rules_.files, log_dir, name, image_);
     };
@@ -88,7 +105,7 @@ class NamesIgnoringCase {
 
   const Image& image_;
   const TopicRules& rules_;
-  Names taken_;
+  Names created_;
 };
 
 // Creates one topic; `records` grows by its records when it is not refused.
@@ -235,15 +252,8 @@ CreateTopicsDecision decide_create_topics(const Image& image, const std::vector<
   }
   bool too_many = wanted > kMostPartitionsPerRequest;
 
-  CollisionKeys collisions;
-  auto may_collide = [](const std::string& name) { return name.find_first_of("._") != std::string::npos; };
-  if (std::ranges::any_of(topics, may_collide, &RequestedTopic::name)) {
-    for (const auto& [name, topic] : image.topics) {
-      if (may_collide(name)) collisions[collision_key(name)].insert(name);
-    }
-  }
   Placement placement = rules.placement(image);
-  NamesIgnoringCase names(image, topics, rules);
+  NamesIgnoringCase names(image, rules);
   std::set<std::string> answered;
   for (const RequestedTopic& topic : topics) {
     if (!answered.insert(topic.name).second) continue;
@@ -253,7 +263,7 @@ CreateTopicsDecision decide_create_topics(const Image& image, const std::vector<
     } else if (too_many) {
       refusal = Refusal{ErrorCode::POLICY_VIOLATION, "Excessively large number of partitions per request."};
     } else {
-      refusal = check_name(image, topic.name, collisions);
+      refusal = check_name(image, topic.name);
       if (!refusal) refusal = names.check(topic.name);
     }
     if (refusal) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "broker/metadata/controller/decision_index.h"
 #include "broker/metadata/controller/striped_placement.h"
 #include "broker/metadata/features.h"
 
@@ -34,17 +35,10 @@ Uuid default_directory(const Image& image, NodeId broker) {
   return at->second.log_dirs.empty() ? kMigratingDirectory : at->second.log_dirs.front();
 }
 
-Placement::Placement(const Image& image, NodeId us, const std::vector<Uuid>& directories) : image_(image), us_(us) {
-  for (Uuid directory : directories) partitions_in_[directory] = 0;
-  if (directories.size() < 2) return;
-  for (const auto& [name, topic] : image.topics) {
-    for (const auto& [index, partition] : topic->partitions) {
-      for (std::size_t i = 0; i < partition.replicas.size() && i < partition.directories.size(); ++i) {
-        auto at = partitions_in_.find(partition.directories[i]);
-        if (partition.replicas[i] == us && at != partitions_in_.end()) ++at->second;
-      }
-    }
-  }
+Placement::Placement(const Image& image, NodeId us, const std::vector<Uuid>& directories, const DecisionIndex* index)
+    : image_(image), us_(us) {
+  const DecisionIndex own = index == nullptr && directories.size() > 1 ? DecisionIndex(image) : DecisionIndex();
+  for (Uuid directory : directories) partitions_in_[directory] = (index != nullptr ? *index : own).replicas_in(directory);
 }
 
 Uuid Placement::next_directory() {

@@ -18,6 +18,8 @@
 
 namespace cordwood::broker::metadata {
 
+class DecisionIndex;
+
 // What a request is refused for: the code and the text that tools print. A null text lets them print their own.
 struct Refusal {
   protocol::ErrorCode code = protocol::ErrorCode::NONE;
@@ -35,7 +37,10 @@ Uuid default_directory(const Image& image, NodeId broker);
 class Placement {
  public:
   // `directories`: the online ones. `image` must outlive the object.
-  Placement(const Image& image, NodeId us, const std::vector<Uuid>& directories);
+  Placement(const Image& image, NodeId us, const std::vector<Uuid>& directories)
+      : Placement(image, us, directories, nullptr) {}
+  // `index` is that of `image`. If it is null and there are several directories, all partitions are counted.
+  Placement(const Image& image, NodeId us, const std::vector<Uuid>& directories, const DecisionIndex* index);
   // For the controller of several brokers. `image` and `random` must outlive the object.
   Placement(const Image& image, Random& random) : image_(image), striping_(&random) {}
 

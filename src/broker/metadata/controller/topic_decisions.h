@@ -43,9 +43,10 @@ struct TopicRules {
   // If set, a name is rejected if it differs from another only in case and a log directory of `config` ignores case.
   // The directories are read only for such a name.
   io::FileSystem* files = nullptr;
+  const DecisionIndex* index = nullptr;  // of the image; optional
 
   Placement placement(const Image& image) const {
-    return has_several_brokers ? Placement(image, *random) : Placement(image, us, directories);
+    return has_several_brokers ? Placement(image, *random) : Placement(image, us, directories, index);
   }
 };
 

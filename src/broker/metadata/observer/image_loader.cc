@@ -8,6 +8,7 @@
 #include <variant>
 
 #include "broker/metadata/features.h"
+#include "broker/metadata/image_chain.h"
 #include "broker/metadata/log/metadata_batch.h"
 
 namespace cordwood::broker::metadata {
@@ -28,10 +29,14 @@ Result<void> check_cluster_features(const Image& image) {
 }
 
 ImageLoader::ImageLoader(Image base)
-    : image_(std::make_shared<const Image>(std::move(base))),
-      end_offset_(image_->next_offset),
+    : images_(std::make_unique<ImageChain>(std::move(base))),
+      end_offset_(images_->image()->next_offset),
       effective_offset_(end_offset_),
-      last_epoch_(image_->epoch) {}
+      last_epoch_(images_->image()->epoch) {}
+
+ImageLoader::ImageLoader(ImageLoader&&) noexcept = default;
+ImageLoader& ImageLoader::operator=(ImageLoader&&) noexcept = default;
+ImageLoader::~ImageLoader() = default;
 
 Result<void> ImageLoader::apply(const record::BatchView& batch, std::string_view where) {
   const auto advance = [this](Offset offset) {
@@ -45,7 +50,7 @@ Result<void> ImageLoader::apply(const record::BatchView& batch, std::string_view
   };
   visitor.control = [&](const ControlRecord& record, Offset offset) -> Result<void> {
     if (std::holds_alternative<KRaftVersionRecord>(record) || std::holds_alternative<VotersRecord>(record)) {
-      builder().apply(record);
+      builder().add(record);
     }
     advance(offset);
     return {};
@@ -89,21 +94,21 @@ Result<void> ImageLoader::change(const MetadataRecord& record) {
   if (feature != nullptr && feature->name == kMetadataVersion && feature->feature_level > kDefaultMetadataVersion) {
     TRY(check_cluster_levels({{feature->name, feature->feature_level}}));
   }
-  return builder().apply(record);
+  return builder().add(*images_->image(), record);
 }
 
-ImageBuilder& ImageLoader::builder() {
-  if (!builder_) builder_.emplace(*image_);
+DeltaBuilder& ImageLoader::builder() {
+  if (!builder_) builder_.emplace();
   return *builder_;
 }
 
 std::shared_ptr<const Image> ImageLoader::image() {
   if (builder_) {
     builder_->set_position(effective_offset_, last_epoch_);
-    image_ = std::make_shared<const Image>(builder_->take());
+    images_->advance(builder_->take(*images_->image()));
     builder_.reset();
   }
-  return image_;
+  return images_->image();
 }
 
 }  // namespace cordwood::broker::metadata

@@ -1,7 +1,7 @@
 // Turns committed batches of the metadata log into images.
 //
-// The image is copied only when a record changes it, and only once between two calls of image(). The records of a
-// metadata transaction (KIP-868) are held back until it ends.
+// All records between two calls of image() make one delta. The records of a metadata transaction (KIP-868) are held
+// back until it ends.
 // Thread safety: one thread. After an error the loader cannot be used any more.
 #pragma once
 
@@ -13,14 +13,20 @@
 
 #include "base/result.h"
 #include "broker/metadata/apply.h"
+#include "broker/metadata/detail/delta_builder.h"
 #include "broker/metadata/image.h"
 #include "record/batch.h"
 
 namespace cordwood::broker::metadata {
 
+class ImageChain;
+
 class ImageLoader {
  public:
   explicit ImageLoader(Image base = {});
+  ImageLoader(ImageLoader&&) noexcept;
+  ImageLoader& operator=(ImageLoader&&) noexcept;
+  ~ImageLoader();
 
   // `batch` must start at end_offset(). Errors: unsupported for an unknown record or feature level; corrupt.
   Result<void> apply(const record::BatchView& batch, std::string_view where);
@@ -34,14 +40,16 @@ class ImageLoader {
 
   // Returns the same pointer as long as no record has changed the image.
   std::shared_ptr<const Image> image();
+  // The images that image() has returned.
+  ImageChain& images() { return *images_; }
 
  private:
   Result<void> add(const MetadataRecord& record);
   Result<void> change(const MetadataRecord& record);
-  ImageBuilder& builder();
+  DeltaBuilder& builder();
 
-  std::shared_ptr<const Image> image_;
-  std::optional<ImageBuilder> builder_;  // the changes since `image_`
+  std::unique_ptr<ImageChain> images_;
+  std::optional<DeltaBuilder> builder_;  // the changes since the last image
   std::optional<std::vector<MetadataRecord>> transaction_;
   Offset end_offset_;
   Offset effective_offset_;

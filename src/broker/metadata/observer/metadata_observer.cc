@@ -87,7 +87,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
     const MutexLock lock(mu_);
     return log_;
   }
-  void add_listener(Listener listener) {
+  void add_listener(ChangeListener listener) {
     const MutexLock lock(mu_);
     listeners_.push_back(std::move(listener));
   }
@@ -166,14 +166,15 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
       TRY(check_cluster_features(*after));
       if (before->metadata_version() == 0 && !TRY(may_publish_first(*after))) return {};
       TRY(check_->remember(*after, replica_->last_applied_batch()));
-      if (after->voters != before->voters) loop_.post([this, after] { fetcher_.set_voters(after->voters); });
-      std::vector<Listener> listeners;
+      const std::shared_ptr<const ImageDelta> delta = replica_->delta_since(before);
+      if (delta->voters) loop_.post([this, voters = *delta->voters] { fetcher_.set_voters(voters); });
+      std::vector<ChangeListener> listeners;
       {
         const MutexLock lock(mu_);
         published_ = after;
         listeners = listeners_;
       }
-      for (const Listener& listener : listeners) listener(*before, after);
+      for (const ChangeListener& listener : listeners) listener({*before, after, *delta});
     }
     applied_offset_ = replica_->applied_end().value - 1;
     applied_timestamp_ = replica_->applied_timestamp();
@@ -231,7 +232,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
   mutable Mutex mu_;
   std::shared_ptr<const Image> published_ GUARDED_BY(mu_) = std::make_shared<const Image>();
   std::shared_ptr<const storage::PartitionLog> log_ GUARDED_BY(mu_);
-  std::vector<Listener> listeners_ GUARDED_BY(mu_);
+  std::vector<ChangeListener> listeners_ GUARDED_BY(mu_);
 
   std::unique_ptr<ThreadExecutor> own_thread_;
   Executor& executor_;
@@ -298,7 +299,13 @@ const std::string& MetadataObserver::metadata_dir() const {
 std::shared_ptr<const storage::PartitionLog> MetadataObserver::metadata_log() const {
   return impl_->log();
 }
+
 void MetadataObserver::add_listener(Listener listener) {
+  add_change_listener(
+      [listener = std::move(listener)](const ImageChange& change) { listener(change.before, change.after); });
+}
+
+void MetadataObserver::add_change_listener(ChangeListener listener) {
   impl_->add_listener(std::move(listener));
 }
 

@@ -82,6 +82,7 @@ class MetadataObserver final : public MetadataSource {
   std::shared_ptr<const storage::PartitionLog> metadata_log() const override;
   // A listener sees the images that are published after this call.
   void add_listener(Listener listener) override;
+  void add_change_listener(ChangeListener listener) override;
   void run_between_changes(std::function<void(const Image&)> task) override;
 
  private:

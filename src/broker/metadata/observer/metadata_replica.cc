@@ -7,6 +7,7 @@
 #include <utility>
 #include <variant>
 
+#include "broker/metadata/image_chain.h"
 #include "broker/metadata/observer/controller_check.h"
 #include "record/batch.h"
 
@@ -177,7 +178,12 @@ Result<void> MetadataReplica::write_snapshot_if_due() {
   return write_snapshot();
 }
 
+std::shared_ptr<const ImageDelta> MetadataReplica::delta_since(const std::shared_ptr<const Image>& earlier) {
+  return loader_.images().delta_since(earlier);
+}
+
 Result<void> MetadataReplica::maintain() {
+  loader_.images().trim();
   return log_.is_suspended() ? write_snapshot() : log_.apply_retention();
 }
 

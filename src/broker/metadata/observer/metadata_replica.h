@@ -54,6 +54,8 @@ class MetadataReplica {
   const std::optional<BatchIdentity>& last_applied_batch() const { return last_applied_batch_; }
   // Returns the same pointer as long as no record has changed the image.
   std::shared_ptr<const Image> image() { return loader_.image(); }
+  // The delta from `earlier` to the last result of image().
+  std::shared_ptr<const ImageDelta> delta_since(const std::shared_ptr<const Image>& earlier);
   ObserverLog& log() { return log_; }
 
  private:

@@ -73,7 +73,7 @@ AlterPartitionResponse::Partition alter_one_partition(Draft& draft, const TopicS
   PartitionState target = draft.partition(*topic, index);
   std::vector<NodeId> isr = proposed_isr(proposal);
   ErrorCode code = check_proposal_epochs(target, sender, proposal);
-  if (code == ErrorCode::NONE) code = check_proposed_isr(draft.image(), target, isr, proposal);
+  if (code == ErrorCode::NONE) code = check_proposed_isr(draft.brokers_and_features(), target, isr, proposal);
   if (code != ErrorCode::NONE) return failed(code);
 
   target.isr = std::move(isr);

@@ -4,6 +4,9 @@
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/topic_configs.h"
+#include "broker/metadata/delta_operations.h"
+
+#include <variant>
 
 namespace cordwood::broker::metadata::cluster {
 namespace {
@@ -21,7 +24,12 @@ bool allows_unclean_elections(const Config& config, const Image& image, const st
 }  // namespace
 
 PartitionState Draft::partition(const TopicState& topic, PartitionId index) const {
-  return image().topics_by_id.at(topic.id)->partitions.at(index);
+  const std::map<Uuid, TopicDelta>& topics = delta_.changes().topics;
+  if (const auto changed = topics.find(topic.id); changed != topics.end()) {
+    const auto partition = changed->second.partitions.find(index);
+    if (partition != changed->second.partitions.end()) return partition->second.value();
+  }
+  return base_.topics_by_id.at(topic.id)->partitions.at(index);
 }
 
 const ElectionSettings& Draft::settings(const TopicState& topic) {
@@ -34,9 +42,15 @@ const ElectionSettings& Draft::settings(const TopicState& topic) {
 }
 
 void Draft::add(MetadataRecord record) {
-  if (!builder_) builder_.emplace(base_);
-  const Result<void> applied = builder_->apply(record);
+  const Result<void> applied = delta_.add(base_, record);
   CHECK(applied.has_value(), "a decision contradicts its image: {}", applied.error().message());
+  const ImageDelta& delta = delta_.changes();
+  const bool is_partition_change = std::holds_alternative<PartitionChangeRecord>(record.body);
+  if (!is_partition_change && (!delta.brokers.empty() || !delta.features.empty())) {
+    with_changed_brokers_ = Image{.features = base_.features, .brokers = base_.brokers};
+    apply_changes(with_changed_brokers_->features, delta.features);
+    apply_changes(with_changed_brokers_->brokers, delta.brokers);
+  }
   changes_.records.push_back(std::move(record));
 }
 

@@ -1,4 +1,4 @@
-// Collects the records of one decision, and shows the image as it will be after them.
+// Collects the records of one decision, and shows the partitions and brokers as they will be after them.
 //
 // A decision may touch a partition twice, for example when a request names it twice. The second change then starts from
 // the result of the first.
@@ -15,6 +15,7 @@
 
 #include "broker/config.h"
 #include "broker/metadata/apply.h"
+#include "broker/metadata/detail/delta_builder.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/metadata_record.h"
 
@@ -43,17 +44,21 @@ class Draft {
   // `config` and `base` must outlive the draft.
   Draft(const Config& config, const Image& base) : config_(config), base_(base) {}
 
-  // The image before all records. Iterate over this one, because add() changes image().
+  // The image before all records.
   const Image& base() const { return base_; }
-  const Image& image() const { return builder_ ? builder_->image() : base_; }
+  // An image whose brokers and features are those after the records. Read nothing else from it. It is valid until the
+  // next add().
+  const Image& brokers_and_features() const { return with_changed_brokers_ ? *with_changed_brokers_ : base_; }
+  // For released programs (compat/). A copy of the whole image after the records.
+  const Image& image() const;
   // The partition must exist. The result is a copy, so that it survives add().
   PartitionState partition(const TopicState& topic, PartitionId index) const;
   // As they are in base().
   const ElectionSettings& settings(const TopicState& topic);
 
-  // The record must not contradict image().
+  // The record must not contradict base() and the records before it.
   void add(MetadataRecord record);
-  void add(RecordBody body) { add(record_for(image().metadata_version(), std::move(body))); }
+  void add(RecordBody body) { add(record_for(brokers_and_features().metadata_version(), std::move(body))); }
   void warn(std::string text) { changes_.warnings.push_back(std::move(text)); }
   bool is_empty() const { return changes_.records.empty(); }
 
@@ -62,7 +67,9 @@ class Draft {
  private:
   const Config& config_;
   const Image& base_;
-  std::optional<ImageBuilder> builder_;  // absent until the first record, because it copies the image
+  DeltaBuilder delta_;
+  std::optional<Image> with_changed_brokers_;  // absent until a record changes a broker or a feature
+  mutable std::optional<Image> copy_;          // for image()
   std::map<Uuid, ElectionSettings> settings_;
   Changes changes_;
 };

@@ -26,11 +26,11 @@ bool has_leaderships(const Image& image, NodeId broker) {
 
 void fence(Draft& draft, const BrokerRegistration& broker) {
   leave_all_partitions(draft, broker.id);
-  draft.add(registration_change(draft.image(), broker, kFence));
+  draft.add(registration_change(draft.brokers_and_features(), broker, kFence));
 }
 
 void unfence(Draft& draft, const BrokerRegistration& broker) {
-  draft.add(registration_change(draft.image(), broker, kUnfence));
+  draft.add(registration_change(draft.brokers_and_features(), broker, kUnfence));
   visit_partitions(draft.base(), [&](const TopicState& topic, PartitionId index, const PartitionState& partition) {
     if (!partition.leader) change_partition(draft, topic, index, partition);
   });
@@ -52,7 +52,7 @@ bool advance_broker_state(Draft& draft, const BrokerSessions& sessions, const Br
   }
   if (!request.want_fence && !request.want_shut_down) return false;
   if (!request.want_fence && has_leaderships(draft.base(), broker.id)) {
-    draft.add(registration_change(draft.image(), broker, 0, kEnterControlledShutdown));
+    draft.add(registration_change(draft.brokers_and_features(), broker, 0, kEnterControlledShutdown));
     leave_all_partitions(draft, broker.id);
     return false;
   }
@@ -81,7 +81,7 @@ void take_directories_offline(Draft& draft, const BrokerRegistration& broker, co
 
 void update_cordoned_directories(Draft& draft, const BrokerRegistration& broker,
                                  const BrokerHeartbeatRequest& request) {
-  if (draft.image().metadata_version() < kCordonedDirectoriesFrom || !request.cordoned_log_dirs) return;
+  if (draft.brokers_and_features().metadata_version() < kCordonedDirectoriesFrom || !request.cordoned_log_dirs) return;
   if (broker.cordoned_log_dirs && std::ranges::is_permutation(*broker.cordoned_log_dirs, *request.cordoned_log_dirs)) {
     return;
   }
@@ -112,7 +112,7 @@ Decided<protocol::BrokerHeartbeatResponse> decide_heartbeat(const Config& config
   take_directories_offline(draft, broker, request.offline_log_dirs);
   update_cordoned_directories(draft, broker, request);
   response.is_caught_up = request.current_metadata_offset >= broker.epoch;
-  response.is_fenced = draft.image().brokers.at(broker.id).fenced;
+  response.is_fenced = draft.brokers_and_features().brokers.at(broker.id).fenced;
   return {draft.take(), response};
 }
 

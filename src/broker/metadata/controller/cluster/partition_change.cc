@@ -168,7 +168,7 @@ bool needs_new_leader_epoch(const Image& image, const PartitionState& before, co
 bool change_partition(Draft& draft, const TopicState& topic, PartitionId index, PartitionState target,
                       const ChangeOptions& options) {
   const PartitionState before = draft.partition(topic, index);
-  const Transition transition(draft.image(), draft.settings(topic), before, std::move(target), options);
+  const Transition transition(draft.brokers_and_features(), draft.settings(topic), before, std::move(target), options);
   const PartitionState& next = transition.next();
   if (next == before) return false;
 
@@ -186,7 +186,7 @@ bool change_partition(Draft& draft, const TopicState& topic, PartitionId index, 
   if (next.leader_recovery_state != before.leader_recovery_state) {
     record.leader_recovery_state = next.leader_recovery_state;
   }
-  if (needs_new_leader_epoch(draft.image(), before, next)) record.leader = next.leader ? next.leader->value : kNoLeader;
+  if (needs_new_leader_epoch(draft.brokers_and_features(), before, next)) record.leader = next.leader ? next.leader->value : kNoLeader;
   if (transition.elected_stale_replica()) {
     draft.warn(fmt::format("Broker {} became the leader of {}-{} in an unclean election, so records may be lost",
                            *next.leader, topic.name, index));
