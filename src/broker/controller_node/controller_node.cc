@@ -35,11 +35,12 @@ class ControllerNode::Impl {
         executor_(executor),
         security_(std::move(security)),
         log_service_(config_, *log_, executor_, *environment_.clock, *environment_.logger),
-        committer_(*log_, executor_, *environment_.logger, [this] { on_flush(); }),
+        committer_(*log_, executor_, *environment_.logger, [this] { log_service_.complete_fetches(); }),
         sessions_(config_.broker_session_timeout_ms, *log_->newest(), now()) {}
 
   void start() {
     security_->on_image(log_->committed());
+    log_->on_commit([this](const metadata::ImageChange& change) { security_->apply(change); });
     executor_.post([this] { start_timers(); });
   }
 
@@ -85,11 +86,6 @@ class ControllerNode::Impl {
 
  private:
   MonotonicNs now() const { return environment_.clock->monotonic(); }
-
-  void on_flush() {
-    security_->on_image(log_->committed());
-    log_service_.complete_fetches();
-  }
 
   void remove_expired_tokens() {
     std::vector<metadata::MetadataRecord> records = decide_token_removals(*log_->newest(), environment_.clock->now());

@@ -3,8 +3,14 @@
 #include <utility>
 
 #include "broker/security/quotas/quota_decisions.h"
+#include "broker/security/tokens/token_ids.h"
 
 namespace cordwood::broker::controller_node {
+
+ControllerSecurity::ControllerSecurity(const Config& config, const Clock& clock)
+    : clock_(clock), quotas_(config, clock, registry_), token_ids_(std::make_unique<TokenIds>()) {}
+
+ControllerSecurity::~ControllerSecurity() = default;
 
 Result<std::unique_ptr<ControllerSecurity>> ControllerSecurity::open(const Config& config, const Clock& clock,
                                                                      Logger& logger) {
@@ -17,6 +23,13 @@ Result<std::unique_ptr<ControllerSecurity>> ControllerSecurity::open(const Confi
 void ControllerSecurity::on_image(const std::shared_ptr<const metadata::Image>& image) {
   if (authorizer_) authorizer_->update(image);
   quotas_.on_image(*image);
+  token_ids_->apply(tokens_, {image->tokens.begin(), image->tokens.end()});
+}
+
+void ControllerSecurity::apply(const metadata::ImageChange& change) {
+  if (authorizer_) authorizer_->apply(change);
+  quotas_.apply(change.delta);
+  token_ids_->apply(tokens_, change.delta.tokens);
 }
 
 void ControllerSecurity::resolve_hosts(HostNames names, Executor& executor,

@@ -53,7 +53,7 @@ bool may_change_tokens(const Services& services, const protocol::Peer& client) {
 }
 
 TokenContext token_context(const Services& services, const metadata::Image& image, const Exchange& exchange) {
-  return {services.security.tokens(), image, exchange.peer().principal, services.environment.clock->now()};
+  return {services.security.tokens(), image, exchange.peer().principal, services.environment.clock->now(), &services.security.token_ids()};
 }
 
 template <class Request, class Response>
@@ -73,12 +73,12 @@ void change_token_expiry(const Services& services, const metadata::Image& image,
 void serve(const Services& services, const metadata::Image& image, Exchange exchange,
            const protocol::CreateAclsRequest& request) {
   change_acls(services, std::move(exchange), request, "created",
-              [&] { return decide_acl_change(image, request, *services.environment.random); });
+              [&] { return decide_acl_change(image, services.log.index(), request, *services.environment.random); });
 }
 
 void serve(const Services& services, const metadata::Image& image, Exchange exchange,
            const protocol::DeleteAclsRequest& request) {
-  change_acls(services, std::move(exchange), request, "deleted", [&] { return decide_acl_change(image, request); });
+  change_acls(services, std::move(exchange), request, "deleted", [&] { return decide_acl_change(image, services.log.index(), request); });
 }
 
 void serve(const Services& services, const metadata::Image& image, Exchange exchange,

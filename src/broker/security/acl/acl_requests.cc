@@ -13,6 +13,7 @@
 
 #include "broker/api/request_limits.h"
 #include "broker/authorizer.h"
+#include "broker/metadata/controller/decision_index.h"
 #include "broker/metadata/features.h"
 #include "broker/security/acl/acl_host.h"
 #include "protocol/acl_types.h"
@@ -76,11 +77,7 @@ bool filter_matches_acl(const Filter& filter, const metadata::AccessControlEntry
          (!filter.host_filter || *filter.host_filter == acl.host);
 }
 
-using StoredAcl = std::pair<const Uuid, metadata::AccessControlEntry>;
-
-std::string_view resource_name_of(const StoredAcl* stored) {
-  return stored->second.resource_name;
-}
+using StoredAcl = metadata::DecisionIndex::StoredAcl;
 
 std::vector<const StoredAcl*> stored_acls(const metadata::Image& image) {
   std::vector<const StoredAcl*> all;
@@ -89,13 +86,11 @@ std::vector<const StoredAcl*> stored_acls(const metadata::Image& image) {
   return all;
 }
 
-// Narrows the search, so that a request with thousands of filters does not scan all ACLs for each of them.
+// The fields that each ACL has if it matches the filter. With MATCH, ACLs of other names do.
 template <class Filter>
-std::span<const StoredAcl* const> acl_candidates(std::span<const StoredAcl* const> by_name, const Filter& filter) {
-  const auto& name = filter.resource_name_filter;
-  if (!name || acl_enum<AclPatternType>(filter.pattern_type_filter) == AclPatternType::match) return by_name;
-  const auto [first, end] = std::ranges::equal_range(by_name, std::string_view(*name), {}, resource_name_of);
-  return {first, end};
+metadata::DecisionIndex::AclFields fields_required_by(const Filter& filter) {
+  const bool is_match = acl_enum<AclPatternType>(filter.pattern_type_filter) == AclPatternType::match;
+  return {is_match ? std::nullopt : filter.resource_name_filter, filter.principal_filter, filter.host_filter};
 }
 
 template <class Filter>
@@ -266,7 +261,7 @@ protocol::DescribeAclsResponse describe_acls(const metadata::Image& image,
   return response;
 }
 
-AclChange<protocol::CreateAclsResponse> decide_acl_change(const metadata::Image& image,
+AclChange<protocol::CreateAclsResponse> decide_acl_change(const metadata::Image& image, const metadata::DecisionIndex& index,
                                                           const protocol::CreateAclsRequest& request, Random& random) {
   std::vector<metadata::AccessControlEntry> acls;
   for (const auto& acl : request.creations) {
@@ -287,7 +282,10 @@ AclChange<protocol::CreateAclsResponse> decide_acl_change(const metadata::Image&
       missing.insert(acls[i]);
     }
   }
-  for (const auto& [id, acl] : image.acls) missing.erase(acl);
+  std::erase_if(missing, [&](const metadata::AccessControlEntry& acl) {
+    const auto candidates = index.acl_candidates(image, {acl.resource_name, acl.principal, acl.host});
+    return std::ranges::count(candidates, acl, &StoredAcl::second) > 0;
+  });
   if (missing.size() <= kMaxAclChanges) return {records_for_new_acls(image, missing, random), std::move(response)};
 
   const metadata::Refusal too_many{protocol::ErrorCode::POLICY_VIOLATION,
@@ -298,22 +296,20 @@ AclChange<protocol::CreateAclsResponse> decide_acl_change(const metadata::Image&
   return {{}, std::move(response)};
 }
 
-AclChange<protocol::DeleteAclsResponse> decide_acl_change(const metadata::Image& image,
+AclChange<protocol::DeleteAclsResponse> decide_acl_change(const metadata::Image& image, const metadata::DecisionIndex& index,
                                                           const protocol::DeleteAclsRequest& request) {
   const auto rejected = [&](std::string message) {
     return AclChange<protocol::DeleteAclsResponse>{
         {}, acl_error_response(request, metadata::invalid_request(std::move(message)))};
   };
   AclChange<protocol::DeleteAclsResponse> change;
-  std::vector<const StoredAcl*> by_name = stored_acls(image);
-  std::ranges::sort(by_name, {}, resource_name_of);
   std::set<Uuid> deleted;
   std::size_t response_bytes = 0;  // in memory, which is more than on the wire
   for (const auto& filter : request.filters) {
     auto& result = change.response.filter_results.emplace_back();
     set_acl_error(result, check_acl_filter(filter).value_or(metadata::Refusal{}));
     if (result.error_code != protocol::ErrorCode::NONE) continue;
-    for (const StoredAcl* stored : acls_matching(acl_candidates(by_name, filter), filter)) {
+    for (const StoredAcl* stored : acls_matching(index.acl_candidates(image, fields_required_by(filter)), filter)) {
       const auto& [id, acl] = *stored;
       if (deleted.size() >= kMaxAclChanges) {
         return rejected(fmt::format("Cannot remove more than {} acls in a single delete operation.", kMaxAclChanges));

@@ -23,6 +23,10 @@
 
 namespace cordwood::broker {
 
+namespace metadata {
+class DecisionIndex;
+}
+
 // One request creates or deletes at most this many ACLs.
 inline constexpr std::size_t kMaxAclChanges = 10'000;
 
@@ -54,11 +58,19 @@ struct AclChange {
   Response response;                              // to be sent once they are
 };
 
-// Creating an ACL that exists succeeds without a record. `random` supplies the ids.
+// Creating an ACL that exists succeeds without a record. `index` is that of `image`, and `random` supplies the ids.
 AclChange<protocol::CreateAclsResponse> decide_acl_change(const metadata::Image& image,
+                                                          const metadata::DecisionIndex& index,
                                                           const protocol::CreateAclsRequest& request, Random& random);
 // Each filter lists all ACLs that it matches, even those that an earlier filter has matched. Nothing is deleted if the
 // response would exceed kMaxResponseBytes.
+AclChange<protocol::DeleteAclsResponse> decide_acl_change(const metadata::Image& image,
+                                                          const metadata::DecisionIndex& index,
+                                                          const protocol::DeleteAclsRequest& request);
+
+// For released programs (compat/). These index the image first.
+AclChange<protocol::CreateAclsResponse> decide_acl_change(const metadata::Image& image,
+                                                          const protocol::CreateAclsRequest& request, Random& random);
 AclChange<protocol::DeleteAclsResponse> decide_acl_change(const metadata::Image& image,
                                                           const protocol::DeleteAclsRequest& request);
 

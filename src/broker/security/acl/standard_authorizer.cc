@@ -1,8 +1,9 @@
 #include "broker/security/acl/standard_authorizer.h"
 
 #include <algorithm>
-#include <atomic>
+#include <array>
 #include <cstddef>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -10,13 +11,13 @@
 #include "base/metrics/registry.h"
 #include "base/text/log_escape.h"
 #include "base/text/strings.h"
+#include "base/threads/left_right.h"
 #include "broker/config.h"
 #include "broker/configs/cluster_settings.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 #include "broker/security/acl/acl_index.h"
 #include "broker/security/acl/denial_log.h"
 #include "broker/security/acl/inspector_principal.h"
-#include "storage/published.h"
 
 namespace cordwood::broker {
 namespace {
@@ -74,23 +75,13 @@ Result<AuthorizerSettings> AuthorizerSettings::from_config(const Config& config)
 }
 
 struct StandardAuthorizer::Impl {
-  // Null before the first update(). The index stays valid until the calling thread calls this on any authorizer again.
-  //
-  // Each thread keeps a reference to the index that it used last, so it takes a lock only after the ACLs have changed.
-  // That reference also keeps the address from being reused, which makes the comparison of pointers safe.
-  const AclIndex* index() const {
-    thread_local std::shared_ptr<const AclIndex> last_used;
-    if (last_used.get() != newest.load(std::memory_order_acquire)) [[unlikely]] {
-      last_used = published.load();
-    }
-    return last_used.get();
-  }
+  using Index = std::optional<AclIndex>;  // absent before the first update()
 
   bool is_super_user(const AclQuery& query) const { return settings.super_users.contains(query.principal); }
 
-  AclDecision decide(const AclIndex* acls, const AclQuery& query, std::string_view name) const {
+  AclDecision decide(const Index& acls, const AclQuery& query, std::string_view name) const {
     if (is_super_user(query)) return {.is_allowed = true};
-    if (acls == nullptr) return {};
+    if (!acls) return {};
     AclDecision decision = acls->decide(query, name);
     if (!decision.is_covered) decision.is_allowed = settings.allow_everyone_if_no_acl_found;
     return decision;
@@ -104,9 +95,7 @@ struct StandardAuthorizer::Impl {
   const AuthorizerSettings settings;
   metrics::Counter& denials;
   DenialLog denial_log;
-  std::shared_ptr<const metadata::Image> image{};  // of the last update(), and used only there
-  storage::PublishedPointer<AclIndex> published{};
-  std::atomic<const AclIndex*> newest = nullptr;  // set after `published`
+  LeftRight<Index> index{};
 };
 
 Result<std::shared_ptr<StandardAuthorizer>> StandardAuthorizer::open(const Config& config, const Clock& clock,
@@ -138,38 +127,52 @@ StandardAuthorizer::StandardAuthorizer(AuthorizerSettings settings, const Clock&
 StandardAuthorizer::~StandardAuthorizer() = default;
 
 void StandardAuthorizer::update(const std::shared_ptr<const metadata::Image>& image) {
-  const std::shared_ptr<const metadata::Image> before = std::exchange(impl_->image, image);
-  if (before && before->acls == image->acls) return;
-  const auto index = std::make_shared<const AclIndex>(image->acls);
-  // The previous index must outlive the pointer to it, or another authorizer's index could get its address.
-  const std::shared_ptr<const AclIndex> previous = impl_->published.load();
-  impl_->published.store(index);
-  impl_->newest.store(index.get(), std::memory_order_release);
+  impl_->index.update([&](Impl::Index& index) { index.emplace(image->acls); });
+}
+
+void StandardAuthorizer::apply(const metadata::ImageChange& change) {
+  if (change.delta.acls.empty()) return;
+  impl_->index.update([&](Impl::Index& index) {
+    for (const auto& [id, acl] : change.delta.acls) {
+      if (const auto old = change.before.acls.find(id); old != change.before.acls.end()) index.value().remove(old->second);
+      if (acl) index.value().add(*acl);
+    }
+  });
 }
 
 Verdict StandardAuthorizer::authorize(const Exchange& request, Operation operation, Resource resource,
                                       std::string_view name) const {
-  const AclQuery query = query_of(request, operation, resource);
-  const AclIndex* index = impl_->index();
-  const AclDecision decision = impl_->decide(index, query, name);
-  if (decision.is_allowed) return Verdict::allowed;
-  impl_->report({query, name, request.api_key(), decision.denied_by, index != nullptr});
+  if (authorize_quietly(request, operation, resource, name) == Verdict::allowed) return Verdict::allowed;
+  // Logging may block, so it happens outside of read(), with copies of the ACL's texts.
+  Denial denial{query_of(request, operation, resource), name, request.api_key()};
+  std::array<std::string, 3> texts;
+  impl_->index.read([&](const Impl::Index& index) {
+    denial.are_acls_loaded = index.has_value();
+    denial.acl = impl_->decide(index, denial.query, name).denied_by;
+    if (!denial.acl) return;
+    denial.acl->resource_name = texts[0] = denial.acl->resource_name;
+    denial.acl->principal = texts[1] = denial.acl->principal;
+    denial.acl->host = texts[2] = denial.acl->host;
+  });
+  impl_->report(denial);
   return Verdict::denied;
 }
 
 Verdict StandardAuthorizer::authorize_quietly(const Exchange& request, Operation operation, Resource resource,
                                               std::string_view name) const {
-  const AclDecision decision = impl_->decide(impl_->index(), query_of(request, operation, resource), name);
-  return decision.is_allowed ? Verdict::allowed : Verdict::denied;
+  const AclQuery query = query_of(request, operation, resource);
+  const bool is_allowed =
+      impl_->index.read([&](const Impl::Index& index) { return impl_->decide(index, query, name).is_allowed; });
+  return is_allowed ? Verdict::allowed : Verdict::denied;
 }
 
 Verdict StandardAuthorizer::authorize_any(const Exchange& request, Operation operation, Resource resource) const {
   // Kafka first tries this very name. That admits super users, and everyone while resources are open by default.
   constexpr std::string_view kProbeName = "hardcode";
   const AclQuery query = query_of(request, operation, resource);
-  const AclIndex* index = impl_->index();
-  const bool is_allowed =
-      impl_->decide(index, query, kProbeName).is_allowed || (index != nullptr && index->allows_any(query));
+  const bool is_allowed = impl_->index.read([&](const Impl::Index& index) {
+    return impl_->decide(index, query, kProbeName).is_allowed || (index && index->allows_any(query));
+  });
   return is_allowed ? Verdict::allowed : Verdict::denied;
 }
 

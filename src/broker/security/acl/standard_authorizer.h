@@ -4,7 +4,7 @@
 // no ACL covers is closed, unless allow.everyone.if.no.acl.found is set. Until the first call of update(), only super
 // users are allowed. See docs/contributing/internals/security.md.
 //
-// Thread safety: one thread at a time calls update(); the other methods are safe for all threads.
+// Thread safety: one thread at a time calls update() or apply(); the other methods are safe for all threads.
 #pragma once
 
 #include <memory>
@@ -29,7 +29,8 @@ namespace cordwood::broker {
 struct Config;
 namespace metadata {
 struct Image;
-}
+struct ImageChange;
+}  // namespace metadata
 
 // The only value of authorizer.class.name that is supported, besides the empty one.
 inline constexpr std::string_view kStandardAuthorizerClass = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -57,10 +58,11 @@ class StandardAuthorizer final : public Authorizer {
   StandardAuthorizer(AuthorizerSettings settings, const Clock& clock, Logger& logger, metrics::Registry& registry);
   ~StandardAuthorizer() override;
 
-  // Enforces the ACLs of `image` from now on. The first image must be complete: one that is still catching up with the
-  // metadata log may lack a DENY. Call it before the change is acknowledged to a client. If the ACLs are those of the
-  // previous image, it only compares them.
+  // Enforces the ACLs of `image`, and indexes all of them. The first image must be complete: one that is still catching
+  // up with the metadata log may lack a DENY.
   void update(const std::shared_ptr<const metadata::Image>& image);
+  // Moves on from the image that is enforced to the next. Call it before the change is acknowledged to a client.
+  void apply(const metadata::ImageChange& change);
 
   Verdict authorize(const Exchange& request, Operation operation, Resource resource,
                     std::string_view name) const override;

@@ -5,11 +5,11 @@
 #include <string>
 #include <utility>
 
+#include "base/threads/left_right.h"
 #include "broker/authorizer.h"
 #include "broker/exchange.h"
 #include "broker/request_meter.h"
 #include "broker/security/quotas/mutation_quota.h"
-#include "broker/security/quotas/published_table.h"
 #include "broker/security/quotas/quota_metrics.h"
 #include "broker/security/quotas/quota_table.h"
 #include "broker/security/quotas/sensors.h"
@@ -82,14 +82,12 @@ class ClientQuotas::State {
         sensors_(max_sensor_idle(windows_, mutation_windows_), clock, registry) {}
 
   // Returns whether any client has a quota.
-  bool update(const StoredQuotas& stored) {
-    if (stored == stored_) return has_quotas_;
-    stored_ = stored;
-    const auto table = std::make_shared<const QuotaTable>(stored);
-    table_.publish(table);
-    has_quotas_ = !table->is_empty();
-    if (!has_quotas_) sensors_.clear();
-    return has_quotas_;
+  template <class Change>
+  bool update(const Change& change) {
+    table_.update(change);
+    const bool is_empty = table_.read([](const QuotaTable& table) { return table.is_empty(); });
+    if (is_empty) sensors_.clear();
+    return !is_empty;
   }
 
   DurationMs charge_time(const Exchange& request) {
@@ -128,15 +126,18 @@ class ClientQuotas::State {
 
   std::shared_ptr<MutationQuota> mutation_quota(std::string_view principal, std::string_view client_id,
                                                 MutationQuota::Mode mode) {
-    const std::optional<AppliedQuota> quota =
-        table_.find(QuotaType::controller_mutation, user_of_principal(principal), client_id);
+    const std::optional<AppliedQuota> quota = find(QuotaType::controller_mutation, principal, client_id);
     if (!quota) return nullptr;
     return std::make_shared<MutationQuota>(mode, *quota, mutation_windows_, sensors_, metrics_, clock_);
   }
 
  private:
   std::optional<AppliedQuota> find(QuotaType type, const Exchange& request) const {
-    return table_.find(type, user_of_principal(request.peer().principal), request.client_id());
+    return find(type, request.peer().principal, request.client_id());
+  }
+
+  std::optional<AppliedQuota> find(QuotaType type, std::string_view principal, std::string_view client_id) const {
+    return table_.read([&](const QuotaTable& table) { return table.find(type, user_of_principal(principal), client_id); });
   }
 
   DurationMs charge(const AppliedQuota& quota, double amount) {
@@ -155,10 +156,7 @@ class ClientQuotas::State {
   const QuotaWindows mutation_windows_;
   const Clock& clock_;
   QuotaMetrics metrics_;
-  // Only update() uses these two.
-  StoredQuotas stored_;
-  bool has_quotas_ = false;
-  PublishedQuotaTable table_;
+  LeftRight<QuotaTable> table_;
   QuotaSensors sensors_;
 };
 
@@ -168,7 +166,14 @@ ClientQuotas::ClientQuotas(const Config& config, const Clock& clock, metrics::Re
 ClientQuotas::~ClientQuotas() = default;
 
 void ClientQuotas::on_image(const metadata::Image& image) {
-  has_quotas_ = state_->update(image.quotas);
+  has_quotas_ = state_->update([&](QuotaTable& table) { table = QuotaTable(image.quotas); });
+}
+
+void ClientQuotas::apply(const metadata::ImageDelta& delta) {
+  if (delta.quotas.empty()) return;
+  has_quotas_ = state_->update([&](QuotaTable& table) {
+    for (const auto& [entity, values] : delta.quotas) table.set(entity, values.value_or(StoredQuotas::mapped_type()));
+  });
 }
 
 DurationMs ClientQuotas::record(const Exchange& request, const RequestUsage& usage) {

@@ -15,7 +15,7 @@
 // fetches, authorized WriteTxnMarkers requests and SASL logins are not charged, and neither is the time of a Produce
 // request with acks=0. rates.h has the arithmetic.
 //
-// Thread safety: safe for all threads, but on_image() must not run concurrently with itself. No call waits for I/O.
+// Thread safety: safe for all threads, but one at a time calls on_image() or apply(). No call waits for I/O.
 #pragma once
 
 #include <atomic>
@@ -28,7 +28,7 @@
 #include "base/types.h"
 #include "broker/api/throttle.h"
 #include "broker/config.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 
 namespace cordwood::metrics {
 class Registry;
@@ -46,6 +46,8 @@ class ClientQuotas final : public Throttle {
 
   // Puts the quotas of the image into force. Usage that was already recorded still counts.
   void on_image(const metadata::Image& image);
+  // The same for the next image.
+  void apply(const metadata::ImageDelta& delta);
 
   bool needs_meter() const override { return has_quotas_.load(std::memory_order_relaxed); }
   bool is_idle() const override { return !needs_meter(); }

@@ -1,36 +1,44 @@
 #include "broker/security/quotas/quota_table.h"
 
 #include <cmath>
+#include <utility>
 
 namespace cordwood::broker {
 
 QuotaTable::QuotaTable(const StoredQuotas& stored) {
-  for (const auto& [entity, values] : stored) {
-    const bool is_client = entity.parts.contains(kUserEntity) || entity.parts.contains(kClientIdEntity);
-    if (!is_client || entity.parts.contains(kIpEntity)) continue;
-    for (std::size_t type = 0; type < kQuotaTypeCount; ++type) {
-      const auto limit = values.find(kClientQuotaKeys.at(type));
-      if (limit == values.end() || !std::isfinite(limit->second) || limit->second <= 0) continue;
-      add(rules_.at(type), entity, limit->second);
-      is_empty_ = false;
-    }
+  for (const auto& [entity, values] : stored) set(entity, values);
+}
+
+void QuotaTable::set(const metadata::QuotaEntity& entity, const StoredQuotas::mapped_type& values) {
+  const bool is_client = entity.parts.contains(kUserEntity) || entity.parts.contains(kClientIdEntity);
+  if (!is_client || entity.parts.contains(kIpEntity)) return;
+  for (std::size_t type = 0; type < kQuotaTypeCount; ++type) {
+    const auto limit = values.find(kClientQuotaKeys.at(type));
+    const bool is_set = limit != values.end() && std::isfinite(limit->second) && limit->second > 0;
+    if (set_limit(rules_.at(type), entity, is_set ? std::optional(limit->second) : std::nullopt)) --limit_count_;
+    if (is_set) ++limit_count_;
   }
 }
 
-void QuotaTable::add(Rules& rules, const metadata::QuotaEntity& entity, double limit) {
-  UserRules* of_user = &rules.without_user;
-  if (const auto part = entity.parts.find(kUserEntity); part != entity.parts.end()) {
-    const std::optional<std::string>& user = part->second;
-    of_user = user ? &rules.by_user[*user] : &rules.default_user;
-  }
-  const auto part = entity.parts.find(kClientIdEntity);
-  if (part == entity.parts.end()) {
-    of_user->without_client_id = limit;
-  } else if (const std::optional<std::string>& client_id = part->second) {
-    of_user->by_client_id[*client_id] = limit;
+bool QuotaTable::set_limit(Rules& rules, const metadata::QuotaEntity& entity, std::optional<double> limit) {
+  const auto user = entity.parts.find(kUserEntity);
+  const bool is_named = user != entity.parts.end() && user->second;
+  UserRules& of_user = is_named                     ? rules.by_user[*user->second]
+                       : user != entity.parts.end() ? rules.default_user
+                                                    : rules.without_user;
+  bool had_limit = false;
+  if (const auto client = entity.parts.find(kClientIdEntity); client == entity.parts.end()) {
+    had_limit = std::exchange(of_user.without_client_id, limit).has_value();
+  } else if (!client->second) {
+    had_limit = std::exchange(of_user.default_client_id, limit).has_value();
   } else {
-    of_user->default_client_id = limit;
+    had_limit = of_user.by_client_id.erase(*client->second) > 0;
+    if (limit) of_user.by_client_id.emplace(*client->second, *limit);
   }
+  if (is_named && of_user.by_client_id.empty() && !of_user.default_client_id && !of_user.without_client_id) {
+    rules.by_user.erase(*user->second);
+  }
+  return had_limit;
 }
 
 std::optional<AppliedQuota> QuotaTable::match(const UserRules& rules, AppliedQuota client) {

@@ -6,10 +6,11 @@
 //
 // As in Kafka, an empty client id matches no entity that has a client id, not even the default.
 //
-// Thread safety: immutable.
+// Thread safety: const methods may run concurrently.
 #pragma once
 
 #include <array>
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <optional>
@@ -33,10 +34,14 @@ struct AppliedQuota {
 
 class QuotaTable {
  public:
+  QuotaTable() = default;
   // Skips IP addresses, unknown keys, and values that are not positive and finite.
   explicit QuotaTable(const StoredQuotas& stored);
 
-  bool is_empty() const { return is_empty_; }
+  // Replaces all limits of one entity.
+  void set(const metadata::QuotaEntity& entity, const StoredQuotas::mapped_type& values);
+
+  bool is_empty() const { return limit_count_ == 0; }
 
   // `user` is a name without "User:". The result points into the arguments.
   std::optional<AppliedQuota> find(QuotaType type, std::string_view user, std::string_view client_id) const;
@@ -54,11 +59,12 @@ class QuotaTable {
     UserRules without_user;
   };
 
-  static void add(Rules& rules, const metadata::QuotaEntity& entity, double limit);
+  // Returns whether the entity had a limit before.
+  static bool set_limit(Rules& rules, const metadata::QuotaEntity& entity, std::optional<double> limit);
   static std::optional<AppliedQuota> match(const UserRules& rules, AppliedQuota client);
 
   std::array<Rules, kQuotaTypeCount> rules_;
-  bool is_empty_ = true;
+  std::size_t limit_count_ = 0;
 };
 
 }  // namespace cordwood::broker

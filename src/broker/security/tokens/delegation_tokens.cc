@@ -14,11 +14,12 @@
 #include "base/text/base64.h"
 #include "broker/metadata/controller/controller.h"
 #include "broker/security/tokens/token_decisions.h"
+#include "broker/security/tokens/token_ids.h"
 #include "security/sasl/scram.h"
 
 namespace cordwood::broker {
 
-// update() derives this many new tokens itself, so that they are ready before their creators get a response. A larger
+// apply() derives this many new tokens itself, so that they are ready before their creators get a response. A larger
 // number, as at a start, is left to the thread.
 constexpr std::size_t kMaxTokensDerivedAtOnce = 8;
 
@@ -88,9 +89,10 @@ struct DelegationTokens::State {
   State(TokenSettings token_settings, const security::Environment& given)
       : settings(std::move(token_settings)), environment(given) {}
 
-  std::shared_ptr<const KnownTokens> snapshot() {
+  std::optional<KnownToken> find(std::string_view id) {
     const MutexLock lock(mu);
-    return tokens;
+    const auto known = tokens.find(id);
+    return known == tokens.end() ? std::nullopt : std::optional(known->second);
   }
 
   void schedule_expiry(metadata::Controller& controller) {
@@ -103,7 +105,8 @@ struct DelegationTokens::State {
   const TokenSettings settings;
   const security::Environment environment;
   Mutex mu;
-  std::shared_ptr<const KnownTokens> tokens GUARDED_BY(mu) = std::make_shared<const KnownTokens>();
+  KnownTokens tokens GUARDED_BY(mu);
+  TokenIds ids;
   std::atomic<bool> is_stopping = false;
   std::unique_ptr<ThreadExecutor> thread;  // null if tokens are disabled
 };
@@ -126,18 +129,28 @@ const TokenSettings& DelegationTokens::settings() const {
 }
 
 void DelegationTokens::update(const metadata::Image& image) {
-  if (!state_->settings.is_enabled()) return;
-  const std::shared_ptr<const KnownTokens> before = state_->snapshot();
-  const auto is_same = [](const auto& known, const auto& current) { return known.second.token == current.second; };
-  if (std::ranges::equal(*before, image.tokens, is_same)) return;
+  metadata::Changed<std::string, metadata::DelegationToken> tokens(image.tokens.begin(), image.tokens.end());
+  {
+    const MutexLock lock(state_->mu);
+    for (const auto& [id, known] : state_->tokens) tokens.try_emplace(id);
+  }
+  apply(tokens);
+}
 
-  auto after = std::make_shared<KnownTokens>();
+void DelegationTokens::apply(const metadata::Changed<std::string, metadata::DelegationToken>& tokens) {
+  if (!state_->settings.is_enabled()) return;
+  state_->ids.apply(state_->settings, tokens);
   std::vector<std::shared_ptr<TokenKeys>> added;
-  for (const auto& [id, token] : image.tokens) {
-    const auto known = before->find(id);
-    if (known == before->end()) added.push_back(std::make_shared<TokenKeys>(to_base64(state_->settings.hmac_of(id))));
-    after->emplace_hint(after->end(), id,
-                        KnownToken{token, known == before->end() ? added.back() : known->second.keys});
+  for (const auto& [id, token] : tokens) {
+    const MutexLock lock(state_->mu);
+    if (!token) {
+      state_->tokens.erase(id);
+      continue;
+    }
+    KnownToken& known = state_->tokens[id];
+    known.token = *token;
+    if (known.keys) continue;
+    known.keys = added.emplace_back(std::make_shared<TokenKeys>(to_base64(state_->settings.hmac_of(id))));
   }
   if (added.size() <= kMaxTokensDerivedAtOnce) {
     for (const std::shared_ptr<TokenKeys>& keys : added) keys->derive_all();
@@ -148,17 +161,18 @@ void DelegationTokens::update(const metadata::Image& image) {
       }
     });
   }
-  const MutexLock lock(state_->mu);
-  state_->tokens = std::move(after);
+}
+
+const TokenIds& DelegationTokens::ids() const {
+  return state_->ids;
 }
 
 std::optional<TokenCredential> DelegationTokens::find(std::string_view token_id, Sha2 hash) const {
-  const std::shared_ptr<const KnownTokens> tokens = state_->snapshot();
-  const auto found = tokens->find(token_id);
-  if (found == tokens->end()) return std::nullopt;
-  const metadata::DelegationToken& token = found->second.token;
+  const std::optional<KnownToken> found = state_->find(token_id);
+  if (!found) return std::nullopt;
+  const metadata::DelegationToken& token = found->token;
   // If the thread has not reached this token yet, the login pays for the derivation instead of failing.
-  return TokenCredential{found->second.keys->get(hash), split_token_principal(token.owner).second,
+  return TokenCredential{found->keys->get(hash), split_token_principal(token.owner).second,
                          TimestampMs{std::min(token.expiration_timestamp, token.max_timestamp)}};
 }
 

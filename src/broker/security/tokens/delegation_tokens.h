@@ -2,7 +2,7 @@
 // node.
 //
 // Without delegation.token.secret.key it does nothing and starts no thread.
-// Thread safety: safe for all threads. Only one thread at a time may call update().
+// Thread safety: safe for all threads. Only one thread at a time may call update(), apply() or ids().
 #pragma once
 
 #include <cstdint>
@@ -13,13 +13,14 @@
 
 #include "base/result.h"
 #include "base/sha2.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 #include "broker/security/tokens/token_settings.h"
 #include "security/settings.h"
 
 namespace cordwood::broker {
 
 struct Config;
+class TokenIds;
 namespace metadata {
 class Controller;
 }
@@ -38,8 +39,11 @@ class DelegationTokens {
 
   const TokenSettings& settings() const;
 
-  // Takes the tokens of a new image. It must not run on an event loop, because it derives credentials.
+  // These take all tokens of an image, or the changes of the next one. They must not run on an event loop, because they
+  // derive credentials.
   void update(const metadata::Image& image);
+  void apply(const metadata::Changed<std::string, metadata::DelegationToken>& tokens);
+  const TokenIds& ids() const;
 
   // Returns nothing if there is no such token. `hash` is that of the SCRAM mechanism. An event loop may call it.
   std::optional<TokenCredential> find(std::string_view token_id, Sha2 hash) const;

@@ -1,4 +1,5 @@
 #include "broker/security/tokens/token_decisions.h"
+#include "broker/security/tokens/token_ids.h"
 
 #include <openssl/crypto.h>
 
@@ -30,6 +31,11 @@ std::int64_t requested_within(std::int64_t requested, DurationMs limit) {
 }
 
 const metadata::DelegationToken* token_with_hmac(const TokenContext& context, BytesView given) {
+  if (context.ids != nullptr) {
+    const std::optional<std::string> id = context.ids->find(given);
+    const auto token = id ? context.image.tokens.find(*id) : context.image.tokens.end();
+    return token == context.image.tokens.end() ? nullptr : &token->second;
+  }
   for (const auto& [id, token] : context.image.tokens) {
     const ByteVector expected = context.settings.hmac_of(id);
     if (given.size() != expected.size()) return nullptr;

@@ -20,11 +20,14 @@
 
 namespace cordwood::broker {
 
+class TokenIds;
+
 struct TokenContext {
   const TokenSettings& settings;
   const metadata::Image& image;
   std::string_view principal;  // of the requester, such as "User:alice"
   TimestampMs now;
+  const TokenIds* ids = nullptr;  // of the committed tokens; without it, the HMAC of each token is computed
 };
 
 template <class Response>
