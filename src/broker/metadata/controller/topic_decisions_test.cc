@@ -73,6 +73,15 @@ CreateTopicsRequest::Topic configured(std::string name, std::string key, std::op
   return wanted;
 }
 
+TEST_F(TopicDecisions, ANameCollidesWithTheFirstOfAllItsSpellings) {
+  create({topic("a.b.x"), topic("a.b_c.longer"), topic("a_b.c"), topic("a_b_c"), topic("a-b.d")});
+  EXPECT_EQ(create({topic("a.b_c")}).topics[0].refusal.message, "Topic 'a.b_c' collides with existing topic: a_b.c");
+  EXPECT_EQ(create({topic("a_b_x")}).topics[0].refusal.message, "Topic 'a_b_x' collides with existing topic: a.b.x");
+  for (const char* name : {"a.b", "a.b.d", "a_b_c_", "A.b.c"}) {
+    EXPECT_EQ(create({topic(name)}).topics[0].refusal.code, ErrorCode::NONE) << name;
+  }
+}
+
 TEST_F(TopicDecisions, CreatesWithTheFirstEpochsInOurDirectory) {
   CreateTopicsDecision decision = create({topic("orders", 3)});
   ASSERT_EQ(decision.topics.size(), 1u);

@@ -104,7 +104,17 @@ TEST(AclIndex, AgreesWithANaiveImplementationOnRandomAcls) {
                                 random.below(4) == 0 ? NaiveAcls::kAll : between(3, 11),
                                 random.below(3) == 0 ? NaiveAcls::kDeny : NaiveAcls::kAllow};
     }
-    const AclIndex index(naive.acls);
+    AclIndex index(naive.acls);
+    // Every other index then loses ACLs, and gains copies of those that it has.
+    for (std::uint64_t i = 0; seed % 2 == 0 && i < 60 && !naive.acls.empty(); ++i) {
+      const auto [id, acl] = pick(naive.acls);
+      if (random.below(3) == 0) {
+        index.add(naive.acls[Uuid{2, i}] = acl);
+      } else {
+        index.remove(acl);
+        naive.acls.erase(id);
+      }
+    }
     for (int i = 0; i < 60; ++i) {
       const AclQuery query{pick(kPrincipals), pick(kClients), static_cast<Operation>(between(3, 11)),
                            static_cast<Resource>(between(2, 3))};

@@ -32,14 +32,15 @@ TEST(QuotaTable, EntitiesApplyInKafkasOrder) {
   double limit = 0;
   for (const Rule& rule : rules) stored[rule.entity]["producer_byte_rate"] = ++limit;
   limit = 0;
+  QuotaTable table(stored);
   for (const Rule& rule : rules) {
-    const QuotaTable table(stored);
     const AppliedQuota quota = table.find(QuotaType::produce, "alice", "app").value_or(AppliedQuota{});
     EXPECT_EQ(quota.per_second, ++limit);
     EXPECT_EQ(quota.user, rule.user) << limit;
     EXPECT_EQ(quota.client_id, rule.client_id) << limit;
     EXPECT_FALSE(table.find(QuotaType::fetch, "alice", "app"));
     stored.erase(rule.entity);
+    table.set(rule.entity, {});
   }
   EXPECT_FALSE(QuotaTable(stored).find(QuotaType::produce, "alice", "app"));
 }
