@@ -16,6 +16,7 @@
 #include "broker/dynamic_settings.h"
 #include "broker/lifecycle/memory_settings.h"
 #include "broker/security/quotas/ip_rates.h"
+#include "broker/security/quotas/quota_names.h"
 #include "net/address.h"
 #include "node/descriptors/connection_share.h"
 
@@ -23,6 +24,7 @@ namespace cordwood::node {
 namespace {
 
 using broker::metadata::Image;
+using broker::metadata::ImageChange;
 
 constexpr const char* kCreationRateKey = "max.connection.creation.rate";
 
@@ -52,12 +54,17 @@ class ConnectionLimitFollower {
         server_(server),
         affordable_connections_(broker::affordable_connections(broker.memory(), config_)) {}
 
-  // `before` is null for the first image.
-  void apply(const Image* before, const Image& image) {
-    const bool has_new_settings =
-        before == nullptr || before->brokers.size() != image.brokers.size() || have_settings_changed(*before, image);
+  // `change` is null for the first image.
+  void apply(const Image& image, const ImageChange* change) {
+    const bool has_new_settings = change == nullptr || change->before.brokers.size() != image.brokers.size() ||
+                                  have_settings_changed(change->before, image);
     if (has_new_settings) apply_settings(image);
-    const std::optional<broker::IpConnectionRates> by_ip = ip_rates_.update(image);
+    // The first change is checked in any case, because it may not be the first one after that image.
+    const bool has_new_quotas = change == nullptr || !std::exchange(has_seen_change_, true) ||
+                                std::ranges::any_of(change->delta.quotas, [](const auto& quota) {
+                                  return quota.first.parts.contains(broker::kIpEntity);
+                                });
+    const std::optional<broker::IpConnectionRates> by_ip = has_new_quotas ? ip_rates_.update(image) : std::nullopt;
     if (by_ip) {
       rates_.default_per_address = by_ip->default_rate;
       rates_.addresses = {by_ip->by_address.begin(), by_ip->by_address.end()};
@@ -131,6 +138,7 @@ class ConnectionLimitFollower {
   net::Server& server_;
   const std::int64_t affordable_connections_;
   broker::IpRateTracker ip_rates_;
+  bool has_seen_change_ = false;
   net::ConnectionRates::Settings rates_;
   std::string overrides_text_;
   std::map<std::string, std::int64_t> overrides_;
@@ -140,9 +148,9 @@ class ConnectionLimitFollower {
 
 void follow_connection_limits(broker::Broker& broker, net::Server& server) {
   const auto follower = std::make_shared<ConnectionLimitFollower>(broker, server);
-  follower->apply(nullptr, *broker.image());
-  broker.metadata_source().add_listener(
-      [follower](const Image& before, const std::shared_ptr<const Image>& after) { follower->apply(&before, *after); });
+  follower->apply(*broker.image(), nullptr);
+  broker.metadata_source().add_change_listener(
+      [follower](const ImageChange& change) { follower->apply(*change.after, &change); });
 }
 
 }  // namespace cordwood::node

@@ -92,9 +92,7 @@ Result<void> ClusterMember::start(Broker::StartOptions options) {
                                    .on_registered = [this](std::int64_t epoch) { on_registered(epoch); },
                                    .on_unfenced = [this] { end_start({}); },
                                    .on_fatal = [this](const Error& why) { fail(why); }});
-  observer_->add_listener([this](const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
-    on_image(before, after);
-  });
+  observer_->add_change_listener([this](const metadata::ImageChange& change) { apply(change); });
   control_loop_->post([this] {
     if (!has_failed_) session_->start();
   });
@@ -147,7 +145,8 @@ void ClusterMember::take_directories() {
   observer_->start(broker_epoch_);
 }
 
-void ClusterMember::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
+void ClusterMember::apply(const metadata::ImageChange& change) {
+  const std::shared_ptr<const metadata::Image>& after = change.after;
   cluster_role_->on_image(after);
   if (has_failed_ || is_stopping_) return;
   const NodeId us = broker().config().node_id;
@@ -172,13 +171,17 @@ void ClusterMember::on_image(const metadata::Image& before, const std::shared_pt
                                             "touch with the controller. Give each broker its own node.id",
                                             us)});
   }
-  if (const Result<void> safe = cluster_watch_.check_change(before, *after); !safe) return fail(safe.error());
-  broker().security().on_image(after);
-  apply_dynamic_settings(before, *after);
-  quotas_->on_image(*after);
-  update_partitions(before, after);
-  update_replication(after);
-  update_coordinators(before, after);
+  if (const Result<void> safe = cluster_watch_.check_change(change); !safe) return fail(safe.error());
+  broker().security().apply(change);
+  apply_dynamic_settings(change.before, *change.after);
+  quotas_->apply(change);
+  update_partitions(change);
+  isr_manager_->apply(change);
+  fetchers_->apply(change);
+  control_loop_->post([this, image = after, delta = change.delta, withheld = broker().partitions().withheld()] {
+    assigner_.apply(image, delta, withheld);
+  });
+  update_coordinators(change);
   unfence_when_recovered();
 }
 
@@ -205,6 +208,7 @@ Result<void> ClusterMember::recover(const std::shared_ptr<const metadata::Image>
 
   broker().partitions().begin_with(image);
   isr_manager_->start();
+  isr_manager_->on_image(image);
   update_replication(image);
   TRY(start_coordinators());
   // Before the first heartbeat that asks to be unfenced, so that it names the directories that failed while loading.
@@ -214,8 +218,8 @@ Result<void> ClusterMember::recover(const std::shared_ptr<const metadata::Image>
   return {};
 }
 
+// For the first image, and whenever the replicas on disk have changed under the same image.
 void ClusterMember::update_replication(const std::shared_ptr<const metadata::Image>& image) {
-  isr_manager_->on_image(image);
   fetchers_->on_image(image);
   control_loop_->post(
       [this, image, withheld = broker().partitions().withheld()] { assigner_.on_image(image, withheld); });

@@ -75,7 +75,7 @@ class ClusterMember final : public Role {
   ClusterMember(Broker& broker, protocol::Network& network);
   void on_registered(std::int64_t broker_epoch);
   void take_directories();
-  void on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
+  void apply(const metadata::ImageChange& change);
   Result<void> recover(const std::shared_ptr<const metadata::Image>& image);
   void update_replication(const std::shared_ptr<const metadata::Image>& image);
   void create_healer();

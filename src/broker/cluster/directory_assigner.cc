@@ -50,6 +50,13 @@ bool DirectoryAssigner::is_supported() const {
 }
 
 void DirectoryAssigner::on_image(std::shared_ptr<const metadata::Image> image, PartitionTable::Withheld withheld) {
+  const bool is_next = is_supported() && image != image_;
+  const metadata::ImageDelta delta = is_next ? metadata::compare_images(*image_, *image) : metadata::ImageDelta();
+  apply(std::move(image), delta, std::move(withheld));
+}
+
+void DirectoryAssigner::apply(std::shared_ptr<const metadata::Image> image, const metadata::ImageDelta& delta,
+                              PartitionTable::Withheld withheld) {
   const bool was_supported = is_supported();
   const std::shared_ptr<const metadata::Image> before = std::exchange(image_, std::move(image));
   const PartitionTable::Withheld withheld_before = std::exchange(withheld_, std::move(withheld));
@@ -60,9 +67,11 @@ void DirectoryAssigner::on_image(std::shared_ptr<const metadata::Image> image, P
     const auto topic = image_->topic(topic_id);
     if (topic && topic->partitions.contains(id)) compare(*topic, id, topic->partitions.at(id));
   }
-  if (image_ != before) {
-    for (const auto& [id, topic] : image_->topics_by_id) {
-      if (const auto old = before->topic(id); old != topic) compare(*topic, old.get());
+  for (const auto& [topic_id, topic] : delta.topics) {
+    const auto known = before->topic(topic_id);
+    for (const auto& [id, state] : topic.partitions) {
+      const bool is_known = known && known->partitions.contains(id);
+      if (state) compare_changed(*image_->topic(topic_id), id, is_known ? &known->partitions.at(id) : nullptr);
     }
   }
   send();
@@ -85,7 +94,9 @@ void DirectoryAssigner::check(const TopicPartition& partition) {
 
 void DirectoryAssigner::check_all() {
   if (!is_supported()) return;
-  for (const auto& [id, topic] : image_->topics_by_id) compare(*topic, nullptr);
+  for (const auto& [topic_id, topic] : image_->topics_by_id) {
+    for (const auto& [id, state] : topic->partitions) compare(*topic, id, state);
+  }
   send();
 }
 
@@ -103,28 +114,21 @@ void DirectoryAssigner::when_idle(std::function<void()> done) {
   send();
 }
 
-void DirectoryAssigner::compare(const metadata::TopicState& topic, const metadata::TopicState* before) {
-  for (const auto& [id, state] : topic.partitions) {
-    if (before != nullptr) {
-      const auto old = before->partitions.find(id);
-      if (old != before->partitions.end() && old->second.replicas == state.replicas &&
-          old->second.directories == state.directories) {
-        continue;
-      }
-      // The election inside an assignment judges by the directories from before it, so a second one is needed.
-      const NodeId us = broker_.config().node_id;
-      if (old != before->partitions.end() && !state.leader && is_recorded_as_lost(old->second, us) &&
-          !is_recorded_as_lost(state, us) && counts_as_complete(state, us)) {
-        const std::optional<Uuid> actual = actual_directory(topic, id, kLostDirectory);
-        if (actual) {
-          Pending& pending = pending_[{topic.id, id}];
-          pending.directory = *actual;
-          pending.is_repeat = true;
-        }
-      }
+void DirectoryAssigner::compare_changed(const metadata::TopicState& topic, PartitionId id,
+                                        const metadata::PartitionState* old) {
+  const metadata::PartitionState& state = topic.partitions.at(id);
+  if (old != nullptr && old->replicas == state.replicas && old->directories == state.directories) return;
+  // The election inside an assignment judges by the directories from before it, so a second one is needed.
+  const NodeId us = broker_.config().node_id;
+  if (old != nullptr && !state.leader && is_recorded_as_lost(*old, us) && !is_recorded_as_lost(state, us) &&
+      counts_as_complete(state, us)) {
+    if (const std::optional<Uuid> actual = actual_directory(topic, id, kLostDirectory)) {
+      Pending& pending = pending_[{topic.id, id}];
+      pending.directory = *actual;
+      pending.is_repeat = true;
     }
-    compare(topic, id, state);
   }
+  compare(topic, id, state);
 }
 
 void DirectoryAssigner::compare(const metadata::TopicState& topic, PartitionId id,

@@ -16,7 +16,7 @@
 
 #include "base/types.h"
 #include "base/uuid.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 #include "broker/replication/partition_table.h"
 
 namespace cordwood::broker {
@@ -29,6 +29,9 @@ class DirectoryAssigner {
 
   // Call it after PartitionTable has applied `image`. The replicas that the table has `withheld` are reported as lost.
   void on_image(std::shared_ptr<const metadata::Image> image, PartitionTable::Withheld withheld);
+  // The same, with the delta from the previous image.
+  void apply(std::shared_ptr<const metadata::Image> image, const metadata::ImageDelta& delta,
+             PartitionTable::Withheld withheld);
   // Compares one partition again, because its log was opened or a move of it has ended.
   void check(const TopicPartition& partition);
   // Sends the replica's report once more, although the controller has recorded it.
@@ -50,8 +53,8 @@ class DirectoryAssigner {
   };
 
   bool is_supported() const;
-  // `before` may be null. Partitions whose replicas and directories are the same in it are skipped.
-  void compare(const metadata::TopicState& topic, const metadata::TopicState* before);
+  // `old` is null for a new partition.
+  void compare_changed(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState* old);
   void compare(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state);
   // Absent while the replica has no log and may still get one.
   std::optional<Uuid> actual_directory(const metadata::TopicState& topic, PartitionId id, Uuid recorded) const;

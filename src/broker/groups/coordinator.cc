@@ -25,25 +25,9 @@ namespace cordwood::broker::groups {
 
 using protocol::ErrorCode;
 
-// What groups need to know about a new image. A topic that was replaced counts as deleted and as created.
-struct TopicChanges {
-  bool has_created = false;
-  std::map<std::string, Uuid> deleted;
-};
-
 namespace {
 
 using ShardOperation = coordinator::Operation;
-
-TopicChanges topic_changes_between(const metadata::Image& before, const metadata::Image& after) {
-  TopicChanges changes;
-  for (const auto& [name, topic] : before.topics) {
-    const auto now = after.topics.find(name);
-    if (now == after.topics.end() || now->second->id != topic->id) changes.deleted.emplace(name, topic->id);
-  }
-  changes.has_created = after.topics.size() + changes.deleted.size() > before.topics.size();
-  return changes;
-}
 
 std::shared_ptr<GroupRuntime> make_group_runtime(const ServiceEnvironment& env, const PartitionTable& partitions,
                                                  PartitionFlusher& flusher,
@@ -342,20 +326,17 @@ std::vector<std::shared_ptr<coordinator::Shard>> Coordinator::follow_leadership(
   return kept;
 }
 
-void Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
-  features_.raisable().on_image(before, *after);
-  on_topics_changed(topic_changes_between(before, *after), after);
-}
-
-void Coordinator::on_topics_changed(const TopicChanges& changes, const std::shared_ptr<const metadata::Image>& after) {
-  if (changes.has_created) environment_->consumer.regex_resolver->note_new_topics(*after);
+void Coordinator::apply(const metadata::ImageChange& change) {
+  const std::shared_ptr<const metadata::Image>& after = change.after;
+  features_.raisable().on_image(change.before, *after);
+  if (!change.delta.created_topics.empty()) environment_->consumer.regex_resolver->note_new_topics(*after);
   std::set<Uuid> deleted_ids;
-  for (const auto& [name, id] : changes.deleted) {
+  for (const auto& [name, id] : change.delta.deleted_topics) {
     deleted_ids.insert(id);
     deleted_topics_->add(name, id);
   }
-  const bool has_deletions = !changes.deleted.empty();
-  const GroupCleanup cleanup = topic_deletion_cleanup(env_, changes.deleted, after, deleted_topics_);
+  const bool has_deletions = !change.delta.deleted_topics.empty();
+  const GroupCleanup cleanup = topic_deletion_cleanup(env_, change.delta.deleted_topics, after, deleted_topics_);
   if (role_.has_followers()) {
     // The writes wait for followers, which may need this broker's next image, so the metadata thread must not wait.
     // A new shard is left out: its previous coordinator may have accepted commits for a new topic of the same name.

@@ -19,7 +19,7 @@
 #include "broker/groups/caller.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/groups/offsets_topic.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/delete_groups.h"
 #include "protocol/messages/describe_groups.h"
@@ -56,7 +56,6 @@ namespace cordwood::broker::groups {
 class DeletedTopics;
 class GroupShard;
 struct GroupEnvironment;
-struct TopicChanges;
 namespace share {
 struct AdminDependencies;
 }
@@ -75,9 +74,11 @@ class Coordinator {
   Result<void> start();
   // Disables the timers and appends the records that are still queued. Requests that wait then get NOT_COORDINATOR.
   void stop();
-  // Starts to load the groups of a partition whose log has finished recovering. On the controller's thread, as on_image().
+  // Starts to load the groups of a partition whose log has finished recovering. On the controller's thread, as apply().
   void partition_loaded(const metadata::Image& image);
   // Loads and unloads shards as leadership changes, and deletes the offsets of deleted topics.
+  void apply(const metadata::ImageChange& change);
+  // For released programs (compat/).
   void on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
 
   // `done` runs once: now, or when the rebalance comes to it, on whatever thread that is.
@@ -137,7 +138,6 @@ class Coordinator {
 
  private:
   // Visits only the groups that the changes concern. `after` is the image that has them.
-  void on_topics_changed(const TopicChanges& changes, const std::shared_ptr<const metadata::Image>& after);
   // For a cluster member. Returns the shards that were there before and still are.
   std::vector<std::shared_ptr<coordinator::Shard>> follow_leadership(const metadata::Image& image);
 

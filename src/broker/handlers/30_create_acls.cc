@@ -10,7 +10,7 @@ void handle_create_acls(Broker& broker, Exchange exchange) {
   using Request = protocol::CreateAclsRequest;
   handle_acl_change<Request>(broker, std::move(exchange), "created",
                              [&broker](const metadata::Image& image, const Request& request) {
-                               return decide_acl_change(image, request, broker.random());
+                               return decide_acl_change(image, broker.controller().index(), request, broker.random());
                              });
 }
 

@@ -10,7 +10,7 @@ void handle_delete_acls(Broker& broker, Exchange exchange) {
   using Request = protocol::DeleteAclsRequest;
   handle_acl_change<Request>(
       broker, std::move(exchange), "deleted",
-      [](const metadata::Image& image, const Request& request) { return decide_acl_change(image, request); });
+      [&broker](const metadata::Image& image, const Request& request) { return decide_acl_change(image, broker.controller().index(), request); });
 }
 
 }  // namespace cordwood::broker

@@ -78,17 +78,16 @@ void Role::apply_dynamic_settings(const metadata::Image& before, const metadata:
   broker_.log_mover().set_max_rate(log_move_rate(config, after));
 }
 
-void Role::update_partitions(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) const {
-  broker_.partitions().apply_image(before, after);
-  broker_.logs().cleaner().reconfigure(configs::make_cleaner_options(broker_.config(), *after));
+void Role::update_partitions(const metadata::ImageChange& change) const {
+  broker_.partitions().apply(change);
+  broker_.logs().cleaner().reconfigure(configs::make_cleaner_options(broker_.config(), *change.after));
 }
 
-void Role::update_coordinators(const metadata::Image& before,
-                               const std::shared_ptr<const metadata::Image>& after) const {
-  broker_.share_coordinator().on_image(before, *after);
-  broker_.share_partitions().on_image(before, *after);
-  broker_.groups().on_image(before, after);
-  broker_.transactions().follow(*after);
+void Role::update_coordinators(const metadata::ImageChange& change) const {
+  broker_.share_coordinator().apply(change);
+  broker_.share_partitions().apply(change);
+  broker_.groups().apply(change);
+  broker_.transactions().follow(*change.after);
 }
 
 storage::LogManager::LoadCallbacks Role::load_callbacks(const std::shared_ptr<const metadata::Image>& image,

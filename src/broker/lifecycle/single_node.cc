@@ -57,19 +57,17 @@ Result<void> SingleNode::start(Broker::StartOptions options) {
   // Also before the logs load, because loading drops the producers that have expired.
   apply_dynamic_settings(metadata::Image{}, *controller_->image());
   broker().security().on_image(controller_->image());
-  controller_->add_listener([this](const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
-    on_image(before, after);
-  });
+  controller_->add_change_listener([this](const metadata::ImageChange& change) { apply(change); });
   TRY(controller_->register_broker());
   TRY(load_logs(std::move(options)));
   return lead();
 }
 
-void SingleNode::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
-  broker().security().on_image(after);
-  apply_dynamic_settings(before, *after);
-  if (partitions_follow_) update_partitions(before, after);
-  if (coordinators_follow_) update_coordinators(before, after);
+void SingleNode::apply(const metadata::ImageChange& change) {
+  broker().security().apply(change);
+  apply_dynamic_settings(change.before, *change.after);
+  if (partitions_follow_) update_partitions(change);
+  if (coordinators_follow_) update_coordinators(change);
 }
 
 Result<void> SingleNode::load_logs(Broker::StartOptions options) {

@@ -35,7 +35,7 @@ class SingleNode final : public Role {
 
  private:
   explicit SingleNode(Broker& broker);
-  void on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
+  void apply(const metadata::ImageChange& change);
   Result<void> load_logs(Broker::StartOptions options);
   void log_loaded_late(const TopicPartition& partition);
   Result<void> lead();

@@ -25,6 +25,15 @@ bool ImageDelta::has_configs_of(ResourceType type) const {
   return first != configs.end() && first->first.type == type;
 }
 
+std::vector<std::shared_ptr<const TopicState>> ImageDelta::reconfigured_topics(const Image& after) const {
+  std::vector<std::shared_ptr<const TopicState>> found;
+  for (const auto& [resource, values] : configs) {
+    if (resource.type != ResourceType::topic) continue;
+    if (auto topic = after.topic(resource.name)) found.push_back(std::move(topic));
+  }
+  return found;
+}
+
 ImageDelta compare_images(const Image& before, const Image& after) {
   ImageDelta delta;
   for (const auto& [name, old] : before.topics) {

@@ -54,6 +54,8 @@ struct ImageDelta {
 
   // Whether the settings of any resource of this type have changed.
   bool has_configs_of(ResourceType type) const;
+  // The topics of `after` whose own settings have changed.
+  std::vector<std::shared_ptr<const TopicState>> reconfigured_topics(const Image& after) const;
   bool operator==(const ImageDelta&) const = default;
 };
 

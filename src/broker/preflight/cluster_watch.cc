@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/metadata/delta_operations.h"
 #include "broker/preflight/directory_survey.h"
 #include "broker/preflight/settings_check.h"
 #include "broker/preflight/tiered_storage.h"
@@ -34,6 +35,19 @@ void check_tiered_replicas(TieredTopics topics, const metadata::Image& image, No
   }
 }
 
+// The entries that the checks read, as far as the change touches them. The others have been checked before.
+metadata::Image touched_part(const metadata::ImageChange& change) {
+  const metadata::Image& after = *change.after;
+  metadata::Image part;
+  metadata::copy_entries(part, after, change.delta);
+  for (const auto& topic : change.delta.reconfigured_topics(after)) part.topics[topic->name] = topic;
+  for (const auto& [id, topic] : change.delta.topics) {
+    const auto settings = after.configs.find({metadata::ResourceType::topic, topic.name});
+    if (settings != after.configs.end()) part.configs.insert(*settings);
+  }
+  return part;
+}
+
 }  // namespace
 
 ClusterWatch::ClusterWatch(storage::LogEnvironment environment, const Config& config)
@@ -49,11 +63,12 @@ Result<void> ClusterWatch::check_first(const metadata::Image& image) {
   return conclude(findings);
 }
 
-Result<void> ClusterWatch::check_change(const metadata::Image& before, const metadata::Image& after) {
+Result<void> ClusterWatch::check_change(const metadata::ImageChange& change) {
+  const metadata::Image part = touched_part(change);
   Findings findings;
-  check_tiered_replicas(find_tiered_topics(*environment_.fs, {}, &after), after, config_.node_id, findings);
-  if (before.configs != after.configs) check_stored_settings(config_, after, kClusterMetadataName, findings);
-  report_unserved_state(config_, after, kClusterMetadataName, findings);
+  check_tiered_replicas(find_tiered_topics(*environment_.fs, {}, &part), part, config_.node_id, findings);
+  if (!change.delta.configs.empty()) check_stored_settings(config_, part, kClusterMetadataName, findings);
+  report_unserved_state(config_, part, kClusterMetadataName, findings);
   return conclude(findings);
 }
 

@@ -9,7 +9,7 @@
 
 #include "base/result.h"
 #include "broker/config.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 #include "broker/preflight/finding.h"
 #include "storage/log/partition_log.h"
 
@@ -23,6 +23,8 @@ class ClusterWatch {
   // Both fail if the broker could lose records by applying the image. They log a warning for each kind of state that
   // the broker does not honour, when it first appears. check_first() also reads the log directories.
   Result<void> check_first(const metadata::Image& image);
+  Result<void> check_change(const metadata::ImageChange& change);
+  // For released programs (compat/).
   Result<void> check_change(const metadata::Image& before, const metadata::Image& after);
 
  private:

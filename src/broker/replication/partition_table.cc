@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <mutex>
-#include <set>
 
 #include "broker/metadata/controller/broker_lifecycle.h"
 #include "broker/replication/repair/replica_healer.h"
@@ -36,7 +35,8 @@ PartitionTable::PartitionTable(NodeId this_node, storage::LogManager& logs, Conf
     : this_node_(this_node), logs_(logs), config_of_(std::move(config_of)), logger_(logger), deployment_(deployment) {}
 
 void PartitionTable::begin_with(const std::shared_ptr<const metadata::Image>& image) {
-  follow(metadata::Image{}, image, IsNew::no);
+  const metadata::Image nothing;
+  follow({nothing, image, metadata::compare_images(nothing, *image)}, IsNew::no);
   warnings_.summarize();
   if (healer() != nullptr) healer()->set_starting(false);
 }
@@ -46,61 +46,59 @@ const PartitionTable::Withheld& PartitionTable::withheld() const {
   return withheld_;
 }
 
-void PartitionTable::apply_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
-  follow(before, after, IsNew::yes);
+void PartitionTable::apply(const metadata::ImageChange& change) { follow(change, IsNew::yes); }
+
+// Removals come first, because a new topic may have the name of a deleted one.
+void PartitionTable::follow(const metadata::ImageChange& change, IsNew what_is_added) {
+  for (const auto& [name, topic_id] : change.delta.deleted_topics) {
+    const metadata::TopicState& topic = *change.before.topics.at(name);
+    for (const auto& [id, state] : topic.partitions) drop_replica(topic, id);
+    std::unique_lock lock(mu_);
+    departed_.by_topic.erase(topic_id);
+  }
+  for (const auto& [topic_id, changed] : change.delta.topics) {
+    const auto known = change.before.topic(topic_id);
+    const auto topic = change.after->topic(topic_id);
+    for (const auto& [id, state] : changed.partitions) {
+      const bool is_known = known && known->partitions.contains(id);
+      if (state && holds_replica(*state, this_node_)) {
+        follow_replica(*topic, id, is_known ? &known->partitions.at(id) : nullptr, *change.after, what_is_added);
+      } else if (is_known) {
+        drop_replica(*known, id);
+      }
+    }
+  }
+  apply_configs(change.delta, *change.after);
 }
 
-void PartitionTable::follow(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after,
-                            IsNew what_is_added) {
-  // Topics are shared between images as long as they are the same: comparing pointers finds what changed.
-  for (const auto& [id, old] : before.topics_by_id) {
-    std::shared_ptr<const metadata::TopicState> present = after->topic(id);
-    if (present == old) continue;
-    for (const auto& [partition_id, state] : old->partitions) {
-      bool kept = present && present->partitions.contains(partition_id) &&
-                  holds_replica(present->partitions.at(partition_id), this_node_);
-      if (kept) continue;
-      if (std::shared_ptr<Partition> partition = find(id, partition_id)) {
-        remove(partition);
-      } else if (holds_replica(state, this_node_)) {
-        // Its log is still loading, or could not be opened or created.
-        const TopicPartition name{old->name, partition_id};
-        set_loading(name, false);
-        set_failed(name, false);
-        failed_creations_.erase(name);
-        remove_log(name);
-      }
-    }
-    if (present) continue;
-    std::unique_lock lock(mu_);
-    departed_.by_topic.erase(id);
+// `topic` is from the image before the change.
+void PartitionTable::drop_replica(const metadata::TopicState& topic, PartitionId id) {
+  if (std::shared_ptr<Partition> partition = find(topic.id, id)) return remove(partition);
+  if (!holds_replica(topic.partitions.at(id), this_node_)) return;
+  // Its log is still loading, or could not be opened or created.
+  const TopicPartition name{topic.name, id};
+  set_loading(name, false);
+  set_failed(name, false);
+  failed_creations_.erase(name);
+  remove_log(name);
+}
+
+void PartitionTable::follow_replica(const metadata::TopicState& topic, PartitionId id,
+                                    const metadata::PartitionState* old, const metadata::Image& image,
+                                    IsNew what_is_added) {
+  const metadata::PartitionState& state = topic.partitions.at(id);
+  if (const std::shared_ptr<Partition> partition = find(topic.id, id)) {
+    if (healer() == nullptr || healer()->admit(partition->name(), topic.id, state)) apply_state(*partition, state);
+    return;
   }
-  for (const auto& [id, topic] : after->topics_by_id) {
-    if (before.topic(id) == topic) continue;
-    for (const auto& [partition_id, state] : topic->partitions) {
-      if (!holds_replica(state, this_node_)) continue;
-      std::shared_ptr<Partition> partition = find(id, partition_id);
-      const auto known = before.topic(id);
-      const auto old = known ? known->partitions.find(partition_id) : topic->partitions.end();
-      const bool is_known = known && old != known->partitions.end();
-      if (!partition) {
-        // add() has already reported a log that was missing under the previous image for the same reason.
-        const TopicPartition name{topic->name, partition_id};
-        const bool was_ours = is_known && holds_replica(old->second, this_node_);
-        if (was_ours && !logs_.is_loading(name) && !is_held(name) && !logs_.find(name) &&
-            !failed_creations_.contains(name)) {
-          const std::optional<std::string> why = why_no_log(state);
-          if (why && why == why_no_log(old->second)) continue;
-        }
-        add(*topic, partition_id, state, *after, was_ours ? IsNew::no : what_is_added);
-        continue;
-      }
-      if (is_known && old->second == state) continue;
-      if (healer() != nullptr && !healer()->admit(partition->name(), id, state)) continue;
-      apply_state(*partition, state);
-    }
+  // add() has already reported a log that was missing under the previous image for the same reason.
+  const TopicPartition name{topic.name, id};
+  const bool was_ours = old != nullptr && holds_replica(*old, this_node_);
+  if (was_ours && !logs_.is_loading(name) && !is_held(name) && !logs_.find(name) && !failed_creations_.contains(name)) {
+    const std::optional<std::string> why = why_no_log(state);
+    if (why && why == why_no_log(*old)) return;
   }
-  apply_configs(before, *after);
+  add(topic, id, state, image, was_ours ? IsNew::no : what_is_added);
 }
 
 std::optional<std::string> PartitionTable::why_no_log(const metadata::PartitionState& state) const {
@@ -302,27 +300,18 @@ void PartitionTable::log_loaded(const TopicPartition& partition, const metadata:
   if (loading() == 0) warnings_.summarize();
 }
 
-void PartitionTable::apply_configs(const metadata::Image& before, const metadata::Image& after) {
-  if (before.configs == after.configs) return;
-  bool broker_configs_changed = false;
-  std::set<std::string> topics;
-  auto note = [&](const metadata::ConfigResource& resource) {
-    if (resource.type == metadata::ResourceType::topic) topics.insert(resource.name);
-    if (resource.type == metadata::ResourceType::broker) broker_configs_changed = true;
-  };
-  for (const auto& [resource, values] : before.configs) {
-    if (after.config(resource) != values) note(resource);
-  }
-  for (const auto& [resource, values] : after.configs) {
-    if (!before.configs.contains(resource)) note(resource);
-  }
-  // A topic's default comes from the broker's settings, so those touch every topic.
-  for (const auto& [name, topic] : after.topics) {
-    if (!broker_configs_changed && !topics.contains(name)) continue;
-    storage::LogConfig config = config_of_(after, name);
-    for (const auto& [id, state] : topic->partitions) {
-      if (std::shared_ptr<Partition> partition = find(name, id)) partition->log()->update_config(config);
+void PartitionTable::apply_configs(const metadata::ImageDelta& delta, const metadata::Image& after) {
+  const auto update = [&](const metadata::TopicState& topic) {
+    const storage::LogConfig config = config_of_(after, topic.name);
+    for (const auto& [id, state] : topic.partitions) {
+      if (std::shared_ptr<Partition> partition = find(topic.name, id)) partition->log()->update_config(config);
     }
+  };
+  // A topic's defaults come from the broker's settings, so those touch every topic.
+  if (delta.has_configs_of(metadata::ResourceType::broker)) {
+    for (const auto& [name, topic] : after.topics) update(*topic);
+  } else {
+    for (const auto& topic : delta.reconfigured_topics(after)) update(*topic);
   }
 }
 

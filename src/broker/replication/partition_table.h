@@ -1,6 +1,6 @@
 // broker/replication/partition_table.h — every partition this broker holds; follows the Image.
 //
-// Threads: lookups are safe for all and do not contend with each other; apply_image() comes from the controller's
+// Threads: lookups are safe for all and do not contend with each other; apply() comes from the controller's
 // thread.
 #pragma once
 
@@ -20,7 +20,7 @@
 
 #include "base/log.h"
 #include "base/threads/read_mostly_mutex.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/partition_warnings.h"
 #include "storage/manager/log_manager.h"
@@ -50,6 +50,8 @@ class PartitionTable {
   void begin_with(const std::shared_ptr<const metadata::Image>& image);
   // Makes logs for new partitions, applies leadership, updates configs, deletes logs of removed topics. A partition
   // whose log is still loading comes into the table with log_loaded().
+  void apply(const metadata::ImageChange& change);
+  // For released programs (compat/).
   void apply_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after);
   // The log of the partition has been opened, or never will be, or its creation is due to be tried again.
   void log_loaded(const TopicPartition& partition, const metadata::Image& image);
@@ -70,7 +72,7 @@ class PartitionTable {
   // How often an unclean election has made this broker a leader.
   std::uint64_t unclean_elections() const { return unclean_elections_.load(std::memory_order_relaxed); }
 
-  // The replicas, by topic id, that the controller must not elect. Call it on the thread of apply_image().
+  // The replicas, by topic id, that the controller must not elect. Call it on the thread of apply().
   using Withheld = std::set<std::pair<Uuid, PartitionId>>;
   const Withheld& withheld() const;
 
@@ -108,7 +110,11 @@ class PartitionTable {
   enum class IsNew { no, yes };
   void add(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState& state,
            const metadata::Image& image, IsNew is_new);
-  void follow(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after, IsNew what_is_added);
+  void follow(const metadata::ImageChange& change, IsNew what_is_added);
+  void drop_replica(const metadata::TopicState& topic, PartitionId id);
+  // `old` is null for a new partition.
+  void follow_replica(const metadata::TopicState& topic, PartitionId id, const metadata::PartitionState* old,
+                      const metadata::Image& image, IsNew what_is_added);
   // Why a partition that is not new must not get an empty log; nothing when it may have one.
   std::optional<std::string> why_no_log(const metadata::PartitionState& state) const;
   bool can_be_refilled(const metadata::PartitionState& state) const;
@@ -122,7 +128,7 @@ class PartitionTable {
   void set_loading(const TopicPartition& partition, bool loading);
   void set_failed(const TopicPartition& partition, bool failed);
   // Gives the logs of every topic whose effective settings changed the new ones.
-  void apply_configs(const metadata::Image& before, const metadata::Image& after);
+  void apply_configs(const metadata::ImageDelta& delta, const metadata::Image& after);
 
   NodeId this_node_;
   storage::LogManager& logs_;

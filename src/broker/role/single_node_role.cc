@@ -16,7 +16,8 @@ metadata::TopicRules own_topic_rules(const Config& config, const storage::LogEnv
           .directories = controller.online_directories(),
           .random = environment.random,
           .gate = std::move(gate),
-          .files = environment.fs};
+          .files = environment.fs,
+          .index = &controller.index()};
 }
 
 // If the record cannot be written, the next start tries again.

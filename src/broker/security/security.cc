@@ -133,6 +133,14 @@ void Security::on_image(const std::shared_ptr<const metadata::Image>& image) {
   tls_->on_image(*image);
 }
 
+void Security::apply(const metadata::ImageChange& change) {
+  if (acls_) acls_->apply(change);
+  if (authenticator_) authenticator_->apply(change.after);
+  tokens_->apply(change.delta.tokens);
+  quotas_->apply(change.delta);
+  tls_->on_image(*change.after);
+}
+
 void Security::start_token_expiry(metadata::Controller& controller) {
   tokens_->start_expiry(controller);
 }

@@ -3,16 +3,17 @@
 //
 // Life cycle:
 //   1. open() reads the key stores and JAAS configurations, before the broker writes to its directories.
-//   2. on_image() gets the first complete image before any request is served, and then every later one.
+//   2. on_image() gets the first complete image before any request is served, and apply() every later one.
 //   3. stop() ends the background work before the controller is destroyed.
 //
-// Thread safety: on_image() runs on the metadata thread. The accessors are safe for all threads.
+// Thread safety: on_image() and apply() run on the metadata thread. The accessors are safe for all threads.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 
 #include "base/result.h"
+#include "broker/metadata/image_delta.h"
 #include "security/settings.h"
 
 namespace cordwood {
@@ -56,6 +57,8 @@ class Security {
 
   // Puts the ACLs, credentials, quotas and TLS settings of a complete image into force.
   void on_image(const std::shared_ptr<const metadata::Image>& image);
+  // The same for the next image.
+  void apply(const metadata::ImageChange& change);
   // Only for a single node: starts to remove expired delegation tokens.
   void start_token_expiry(metadata::Controller& controller);
   // Idempotent.

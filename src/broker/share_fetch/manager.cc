@@ -73,17 +73,49 @@ bool Manager::has_more_partitions(std::string_view group_id, std::string_view me
   return parts != nullptr && parts->sessions->has_more_partitions(group_id, member_id, count);
 }
 
-void Manager::on_image(const metadata::Image& before, const metadata::Image& after) {
+namespace {
+
+struct PartitionChanges {
+  bool has_added = false;
+  bool has_removed = false;
+  bool has_moved = false;  // some partition has another leader epoch, other replicas or other directories
+};
+
+PartitionChanges partition_changes_in(const metadata::ImageChange& change) {
+  PartitionChanges changes{.has_removed = !change.delta.deleted_topics.empty()};
+  for (const auto& [topic_id, topic] : change.delta.topics) {
+    for (const auto& [id, state] : topic.partitions) {
+      const metadata::PartitionState* old = change.before.partition({topic.name, id});
+      changes.has_added |= old == nullptr;
+      changes.has_removed |= !state;
+      changes.has_moved |= old != nullptr && state &&
+                           (old->leader_epoch != state->leader_epoch || old->replicas != state->replicas ||
+                            old->directories != state->directories);
+    }
+  }
+  return changes;
+}
+
+}  // namespace
+
+void Manager::apply(const metadata::ImageChange& change) {
   Parts* const parts = parts_.load();
   if (parts == nullptr) return;
-  if (!groups::is_enabled(deps_->env.config, after, groups::GroupFeature::share)) return parts->sessions->clear();
-  parts->sessions->on_image(before, after);
-  const std::vector<std::shared_ptr<GroupPartitions>> groups = parts->sessions->groups();
-  const bool has_new_settings =
-      !groups.empty() && (before.configs != after.configs || before.features != after.features);
-  for (const auto& group : groups) {
-    group->drop_outdated();
-    if (has_new_settings) group->load_settings();
+  const metadata::ImageDelta& delta = change.delta;
+  SessionCache& sessions = *parts->sessions;
+  if (!groups::is_enabled(deps_->env.config, *change.after, groups::GroupFeature::share)) return sessions.clear();
+
+  const PartitionChanges partitions = partition_changes_in(change);
+  if (partitions.has_added || partitions.has_removed) sessions.recount(*change.after);
+  if (partitions.has_removed || partitions.has_moved) {
+    for (const auto& group : sessions.groups()) group->drop_outdated();
+  }
+  if (!delta.features.empty() || delta.has_configs_of(metadata::ResourceType::broker)) {
+    for (const auto& group : sessions.groups()) group->load_settings();
+  }
+  for (const auto& [resource, values] : delta.configs) {
+    if (resource.type != metadata::ResourceType::group) continue;
+    if (const auto group = sessions.find_group(resource.name)) group->load_settings();
   }
 }
 

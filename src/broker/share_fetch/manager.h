@@ -1,6 +1,6 @@
 // The share partitions that this broker leads, and the share sessions of its clients (KIP-932).
 //
-// Everything is created by the first ShareFetch or ShareAcknowledge. Until then, on_image() and disconnected() only
+// Everything is created by the first ShareFetch or ShareAcknowledge. Until then, apply() and disconnected() only
 // load one atomic.
 // Thread safety: safe for all threads. No method waits. Design: docs/contributing/internals/coordinators.md.
 #pragma once
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 #include "broker/share_fetch/partition/types.h"
 
 namespace cordwood::broker {
@@ -43,6 +43,8 @@ class Manager {
   ~Manager();
 
   // Call it after the partition table has followed `after`. Drops the share partitions that this broker does not lead.
+  void apply(const metadata::ImageChange& change);
+  // For released programs (compat/).
   void on_image(const metadata::Image& before, const metadata::Image& after);
   // Ends the share sessions of a connection and releases their records. It runs for every connection that closes.
   void disconnected(std::uint64_t connection_id);

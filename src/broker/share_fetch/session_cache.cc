@@ -188,11 +188,7 @@ void SessionCache::stop() {
   clear();
 }
 
-void SessionCache::on_image(const metadata::Image& before, const metadata::Image& after) {
-  const auto has_same_partitions = [](const auto& earlier, const auto& later) {
-    return earlier.first == later.first && earlier.second->partitions.size() == later.second->partitions.size();
-  };
-  if (std::ranges::equal(before.topics_by_id, after.topics_by_id, has_same_partitions)) return;
+void SessionCache::recount(const metadata::Image& image) {
   std::vector<std::shared_ptr<Session>> sessions;
   {
     MutexLock lock(mu_);
@@ -200,7 +196,7 @@ void SessionCache::on_image(const metadata::Image& before, const metadata::Image
       for (const auto& [member_id, session] : group.sessions) sessions.push_back(session);
     }
   }
-  for (const std::shared_ptr<Session>& session : sessions) session->recount(after);
+  for (const std::shared_ptr<Session>& session : sessions) session->recount(image);
 }
 
 bool SessionCache::has_more_partitions(std::string_view group_id, std::string_view member_id, std::size_t count) const {

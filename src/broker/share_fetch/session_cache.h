@@ -54,8 +54,8 @@ class SessionCache : public std::enable_shared_from_this<SessionCache> {
   // Does nothing if the session has ended already.
   void close(const std::shared_ptr<Session>& session);
   void disconnected(std::uint64_t connection_id);
-  // Calls Session::recount() if `after` has other partitions than `before`.
-  void on_image(const metadata::Image& before, const metadata::Image& after);
+  // Calls Session::recount() for all sessions, because partitions were created or deleted.
+  void recount(const metadata::Image& image);
   // Of all sessions together. Only these count against the budget for existing partitions.
   std::size_t existing_partition_count() const { return budget_.used(); }
 

@@ -96,14 +96,11 @@ void Coordinator::follow(const metadata::Image& image) {
   if (other_brokers_) other_brokers_->on_image();
 }
 
-void Coordinator::on_image(const metadata::Image& before, const metadata::Image& after) {
-  follow(after);
-  if (runtime_->partition_count() == 0) return;
+void Coordinator::apply(const metadata::ImageChange& change) {
+  follow(*change.after);
+  if (runtime_->partition_count() == 0 || change.delta.deleted_topics.empty()) return;
   const auto deleted = std::make_shared<std::set<Uuid>>();
-  for (const auto& [id, topic] : before.topics_by_id) {
-    if (!after.topics_by_id.contains(id)) deleted->insert(id);
-  }
-  if (deleted->empty()) return;
+  for (const auto& [name, id] : change.delta.deleted_topics) deleted->insert(id);
   for (const std::shared_ptr<coordinator::Shard>& shard : runtime_->all_shards()) {
     shard->run_when_loaded([deleted](coordinator::StateMachine& machine, coordinator::Operation& operation) {
       static_cast<StateShard&>(machine).remove_topics([&deleted](Uuid id) { return deleted->contains(id); }, operation);

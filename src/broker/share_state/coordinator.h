@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "base/clock.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 #include "broker/share_state/command.h"
 #include "broker/share_state/persister.h"
 
@@ -48,6 +48,8 @@ class Coordinator {
   // Call it after the partition table has followed `image`, and when a log of the topic has finished recovering.
   void follow(const metadata::Image& image);
   // Like follow(). It also deletes the state of deleted topics.
+  void apply(const metadata::ImageChange& change);
+  // For released programs (compat/).
   void on_image(const metadata::Image& before, const metadata::Image& after);
   // Disables the timers, appends the queued records and fails the persister's requests. Idempotent. A cluster member
   // must have stopped its control loop.

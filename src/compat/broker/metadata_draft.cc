@@ -4,6 +4,7 @@
 namespace cordwood::broker::metadata::cluster {
 
 const Image& Draft::image() const {
+  if (copy_) return *copy_;
   copy_ = base_;
   apply_delta(*copy_, DeltaBuilder(delta_).take(base_));
   return *copy_;

@@ -70,7 +70,9 @@ Result<void> CheckpointWriter::write(std::size_t directory, CheckpointFiles file
     const auto it = state.written.find(name);
     const bool is_unchanged = it != state.written.end() && it->second == offsets;
     if (is_unchanged && TRY(fs_.exists(path))) return {};
+    state.uncertain.insert(name);
     TRY(write_offset_checkpoint(fs_, path, offsets));
+    state.uncertain.erase(name);
     state.written[name] = offsets;
     return {};
   };
@@ -131,16 +133,33 @@ void CheckpointWriter::mark_stale(const TopicPartition& partition) {
   stale_.insert(partition);
 }
 
+// The directory's mutex makes this wait for a write that has collected its entries before the log was removed.
+bool CheckpointWriter::may_be_listed(const TopicPartition& partition) {
+  return std::ranges::any_of(files_, [&](DirectoryFiles& state) {
+    const MutexLock lock(state.mu);
+    for (const char* name : {kLogStartCheckpoint, kRecoveryPointCheckpoint, kReplicationCheckpoint}) {
+      const auto file = state.written.find(name);
+      if (file == state.written.end() || file->second.contains(partition)) return true;
+    }
+    return !state.uncertain.empty();
+  });
+}
+
 Result<void> CheckpointWriter::purge_stale_entries(const TopicPartition& partition) {
   std::set<TopicPartition> purged;
   {
     const MutexLock lock(mu_);
     if (!stale_.contains(partition)) return {};
-    purged = stale_;
+  }
+  // A log that has lived for a few seconds is in no file, and rewriting them costs time for every other log.
+  const bool is_listed = may_be_listed(partition);
+  {
+    const MutexLock lock(mu_);
+    purged = is_listed ? stale_ : std::set{partition};
   }
   // A stray log is marked stale while it is still pending, so its entries are written once more.
   std::erase_if(purged, [&](const TopicPartition& name) { return pending_.find(name) != nullptr; });
-  TRY(checkpoint_all(CheckpointFiles::all));
+  if (is_listed) TRY(checkpoint_all(CheckpointFiles::all));
   const MutexLock lock(mu_);
   for (const TopicPartition& name : purged) stale_.erase(name);
   return {};

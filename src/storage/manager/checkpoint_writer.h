@@ -68,18 +68,20 @@ class CheckpointWriter {
 
   // Notes that the files may still list a log that is gone.
   void mark_stale(const TopicPartition& partition);
-  // Rewrites all files if `partition` was marked stale. Call it before creating a log; otherwise, after a crash, the
-  // new log would inherit the old log's start offset and lose its first records. The caller must keep logs from being
-  // created or removed meanwhile.
+  // Rewrites all files if `partition` was marked stale and one of them may list it. Call it before creating a log;
+  // otherwise, after a crash, the new log would inherit the old log's start offset and lose its first records. The
+  // caller must keep logs from being created or removed meanwhile.
   Result<void> purge_stale_entries(const TopicPartition& partition);
 
  private:
   struct DirectoryFiles {
     Mutex mu;
     std::map<std::string, OffsetsByPartition> written GUARDED_BY(mu);  // by file name
+    std::set<std::string> uncertain GUARDED_BY(mu);  // files whose last write failed, and which may have either content
   };
 
   CheckpointContents collect(std::size_t directory) const;
+  bool may_be_listed(const TopicPartition& partition);
 
   io::FileSystem& fs_;
   LogDirectories& directories_;

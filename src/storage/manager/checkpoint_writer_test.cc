@@ -81,6 +81,20 @@ TEST(CheckpointWriter, AStaleEntryStaysStaleWhileItsLogIsPending) {
   EXPECT_TRUE(parts.read_checkpoint(0, kLogStartCheckpoint).empty());
 }
 
+TEST(CheckpointWriter, AStaleNameRewritesTheFilesOnlyIfOneListsIt) {
+  ManagerParts parts;
+  parts.checkpoints.enable();
+  parts.add_log("listed");
+  ASSERT_TRUE(parts.checkpoints.checkpoint_all(CheckpointFiles::all));
+  ASSERT_TRUE(parts.registry.take(partition_of("listed")));
+  parts.checkpoints.mark_stale(partition_of("listed"));
+  parts.checkpoints.mark_stale(partition_of("brief"));
+  ASSERT_TRUE(parts.checkpoints.purge_stale_entries(partition_of("brief")));
+  EXPECT_EQ(parts.read_checkpoint(0, kRecoveryPointCheckpoint).size(), 1u);
+  ASSERT_TRUE(parts.checkpoints.purge_stale_entries(partition_of("listed")));
+  EXPECT_TRUE(parts.read_checkpoint(0, kRecoveryPointCheckpoint).empty());
+}
+
 TEST(CheckpointWriter, RejectsRequestsAfterTheyWereStopped) {
   ManagerParts parts;
   parts.checkpoints.enable();

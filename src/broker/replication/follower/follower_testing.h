@@ -127,13 +127,16 @@ class FollowerTest : public testing::Test {
 
   void publish() {
     const auto before = std::exchange(published, std::make_shared<const metadata::Image>(image));
-    quota->on_image(image);
     if (before) {
-      table->apply_image(*before, published);
+      const metadata::ImageDelta delta = metadata::compare_images(*before, *published);
+      quota->apply({*before, published, delta});
+      table->apply({*before, published, delta});
+      fetchers->apply({*before, published, delta});
     } else {
+      quota->on_image(image);
       table->begin_with(published);
+      fetchers->on_image(published);
     }
-    fetchers->on_image(published);
     network.executor.run_ready();
   }
 

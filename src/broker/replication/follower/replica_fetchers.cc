@@ -20,7 +20,12 @@ class ReplicaFetchers::Impl {
 
   void on_image(const std::shared_ptr<const metadata::Image>& image) {
     MutexLock lock(mu_);
-    apply(image);
+    apply(image, image == image_ ? metadata::ImageDelta() : metadata::compare_images(*image_, *image));
+  }
+
+  void on_change(const metadata::ImageChange& change) {
+    MutexLock lock(mu_);
+    apply(change.after, change.delta);
   }
 
   void stop() {
@@ -73,7 +78,7 @@ class ReplicaFetchers::Impl {
     bool is_awaited = false;
   };
 
-  void apply(const std::shared_ptr<const metadata::Image>& image) REQUIRES(mu_) {
+  void apply(const std::shared_ptr<const metadata::Image>& image, const metadata::ImageDelta& delta) REQUIRES(mu_) {
     if (is_stopped_) return;
     const std::shared_ptr<const metadata::Image> before = std::exchange(image_, image);
     const bool was_shutting_down = std::exchange(is_shutting_down_, is_in_controlled_shutdown(*image));
@@ -81,17 +86,18 @@ class ReplicaFetchers::Impl {
     const bool has_released = std::exchange(has_released_, false);
     const bool checks_all =
         std::exchange(has_unassigned_, false) || was_shutting_down != is_shutting_down_ || is_resized || has_released;
-    // Images share the topics that did not change.
-    for (const auto& [id, old] : before->topics_by_id) {
-      const std::shared_ptr<const metadata::TopicState> topic = image->topic(id);
-      if (topic == old) continue;
-      for (const auto& [partition, state] : old->partitions) {
-        if (!topic || !topic->partitions.contains(partition)) unassign({id, partition});
+    for (const auto& [name, id] : delta.deleted_topics) {
+      for (const auto& [partition, state] : before->topics.at(name)->partitions) unassign({id, partition});
+    }
+    for (const auto& [id, topic] : delta.topics) {
+      for (const auto& [partition, state] : topic.partitions) {
+        state ? follow({id, partition}, topic.name, *state) : unassign({id, partition});
       }
     }
-    for (const auto& [id, topic] : image->topics_by_id) {
-      if (!checks_all && before->topic(id) == topic) continue;
-      for (const auto& [partition, state] : topic->partitions) follow(*topic, partition, state);
+    if (checks_all) {
+      for (const auto& [id, topic] : image->topics_by_id) {
+        for (const auto& [partition, state] : topic->partitions) follow({id, partition}, topic->name, state);
+      }
     }
     for (auto& [id, slot] : fetchers_) {
       const ReplicaFetcher::Target target = target_of(*image, id.leader);
@@ -122,7 +128,7 @@ class ReplicaFetchers::Impl {
       at = is_done ? releases_.erase(at) : std::next(at);
     }
     const std::shared_ptr<const metadata::Image> current = image_;
-    if (has_released_) apply(current);
+    if (has_released_) apply(current, {});
   }
 
   bool is_in_controlled_shutdown(const metadata::Image& image) const {
@@ -148,12 +154,10 @@ class ReplicaFetchers::Impl {
     return state.leader && *state.leader != us && std::ranges::find(required, us) != required.end();
   }
 
-  void follow(const metadata::TopicState& topic, PartitionId partition, const metadata::PartitionState& state)
-      REQUIRES(mu_) {
-    const FollowerKey key{topic.id, partition};
+  void follow(const FollowerKey& key, const std::string& topic, const metadata::PartitionState& state) REQUIRES(mu_) {
     if (!should_follow(state)) return unassign(key);
     const LeaderEpoch leader_epoch{state.leader_epoch};
-    TopicPartition name{topic.name, partition};
+    TopicPartition name{topic, key.partition};
     const std::size_t index = std::hash<TopicPartition>{}(name) % static_cast<std::size_t>(fetcher_count_);
     const FetcherId id{*state.leader, static_cast<int>(index)};
     if (const auto known = assigned_.find(key); known != assigned_.end()) {
@@ -209,7 +213,7 @@ class ReplicaFetchers::Impl {
       MutexLock lock(mu_);
       is_retry_scheduled_ = false;
       const std::shared_ptr<const metadata::Image> current = image_;
-      apply(current);
+      apply(current, {});
     });
   }
 
@@ -238,6 +242,10 @@ ReplicaFetchers::~ReplicaFetchers() {
 
 void ReplicaFetchers::on_image(const std::shared_ptr<const metadata::Image>& image) {
   impl_->on_image(image);
+}
+
+void ReplicaFetchers::apply(const metadata::ImageChange& change) {
+  impl_->on_change(change);
 }
 
 void ReplicaFetchers::stop() {

@@ -93,24 +93,21 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
     run_after(interval, &State::check_lag);
   }
 
-  void on_image(const std::shared_ptr<const metadata::Image>& image) {
-    const std::shared_ptr<const metadata::Image> before = std::exchange(last_image_, image);
-    const auto review = [&](const std::shared_ptr<Partition>& partition) {
-      update(partition, [&](auto& replicas, const auto& log) { return replicas.update_eligibility(*image, log); });
-    };
-    // The configs hold min.insync.replicas.
-    if (!before || before->brokers != image->brokers || before->configs != image->configs) {
-      for (const auto& partition : partitions_.all()) {
-        review(partition);
-        partition->wake({.low_watermark = true});
-      }
-      return;
+  void review_all(const metadata::Image& image) {
+    for (const auto& partition : partitions_.all()) review(partition, image);
+  }
+
+  // The settings matter because of min.insync.replicas.
+  void apply(const metadata::ImageChange& change) {
+    const metadata::ImageDelta& delta = change.delta;
+    const metadata::Image& image = *change.after;
+    if (!delta.brokers.empty() || delta.has_configs_of(metadata::ResourceType::broker)) return review_all(image);
+    for (const auto& topic : delta.reconfigured_topics(image)) {
+      for (const auto& [index, state] : topic->partitions) review(partitions_.find(topic->id, index), image);
     }
-    for (const auto& [id, topic] : image->topics_by_id) {
-      if (before->topic(id) == topic) continue;
-      for (const auto& [index, state] : topic->partitions) {
-        if (state.leader != env_.config.node_id) continue;
-        if (const auto partition = partitions_.find(id, index)) review(partition);
+    for (const auto& [id, topic] : delta.topics) {
+      for (const auto& [index, state] : topic.partitions) {
+        if (state && state->leader == env_.config.node_id) review(partitions_.find(id, index), image);
       }
     }
   }
@@ -125,6 +122,12 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
   Counters counters() const { return {shrinks_, expands_, failed_updates_}; }
 
  private:
+  void review(const std::shared_ptr<Partition>& partition, const metadata::Image& image) {
+    if (!partition) return;
+    update(partition, [&](auto& replicas, const auto& log) { return replicas.update_eligibility(image, log); });
+    partition->wake({.low_watermark = true});
+  }
+
   // Runs `step` on the partition's tracker, sends the proposal if it returns true, and lets the high watermark follow.
   template <class Step>
   void update(const std::shared_ptr<Partition>& partition, MonotonicNs now, const Step& step) {
@@ -246,7 +249,6 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
   const ServiceEnvironment& env_;
   const ClusterRole& role_;
   const PartitionTable& partitions_;
-  std::shared_ptr<const metadata::Image> last_image_;  // used by the metadata thread only
   std::string last_failure_;                           // used by the control loop only
   std::atomic<bool> is_stopped_ = false;
   std::atomic<std::uint64_t> shrinks_ = 0;
@@ -270,7 +272,11 @@ void IsrManager::start() {
 }
 
 void IsrManager::on_image(const std::shared_ptr<const metadata::Image>& image) {
-  state_->on_image(image);
+  state_->review_all(*image);
+}
+
+void IsrManager::apply(const metadata::ImageChange& change) {
+  state_->apply(change);
 }
 
 void IsrManager::stop() {

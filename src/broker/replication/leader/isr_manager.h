@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <memory>
 
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 
 namespace cordwood::broker {
 
@@ -33,8 +33,10 @@ class IsrManager {
 
   // Starts the lag check, which runs every half of replica.lag.time.max.ms.
   void start();
-  // Call this on the metadata thread, after the partitions have applied the image.
+  // These check which followers may be in the ISR: of all partitions, or of those that the change affects. Call them on
+  // the metadata thread, after the partitions have applied the image.
   void on_image(const std::shared_ptr<const metadata::Image>& image);
+  void apply(const metadata::ImageChange& change);
   // Sends no further request. Idempotent.
   void stop();
 

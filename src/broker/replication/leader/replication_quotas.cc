@@ -70,17 +70,32 @@ void ReplicationQuota::on_image(const metadata::Image& image) {
   ThrottledReplicas replicas;
   if (rate) {
     for (const auto& [resource, values] : image.configs) {
-      const auto list = values.find(replicas_key_);
-      if (resource.type != metadata::ResourceType::topic || list == values.end()) continue;
-      if (auto partitions = throttled_partitions(list->second, this_node_)) {
-        replicas.emplace(resource.name, std::move(*partitions));
-      }
+      if (resource.type == metadata::ResourceType::topic) add_topic(resource.name, values, replicas);
     }
   }
   MutexLock lock(mu_);
   bytes_per_second_ = rate;
   replicas_.swap(replicas);
   is_active_ = !replicas_.empty();
+}
+
+void ReplicationQuota::apply(const metadata::ImageChange& change) {
+  if (change.delta.has_configs_of(metadata::ResourceType::broker)) return on_image(*change.after);
+  MutexLock lock(mu_);
+  if (!bytes_per_second_) return;
+  for (const auto& [resource, values] : change.delta.configs) {
+    if (resource.type != metadata::ResourceType::topic) continue;
+    replicas_.erase(resource.name);
+    if (values) add_topic(resource.name, *values, replicas_);
+  }
+  is_active_ = !replicas_.empty();
+}
+
+void ReplicationQuota::add_topic(const std::string& topic, const metadata::ConfigValues& values,
+                                 ThrottledReplicas& replicas) const {
+  const auto list = values.find(replicas_key_);
+  if (list == values.end()) return;
+  if (auto partitions = throttled_partitions(list->second, this_node_)) replicas.emplace(topic, std::move(*partitions));
 }
 
 bool ReplicationQuota::is_throttled(const TopicPartition& partition) const {

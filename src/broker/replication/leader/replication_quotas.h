@@ -18,7 +18,7 @@
 #include "base/mutex.h"
 #include "base/types.h"
 #include "broker/config.h"
-#include "broker/metadata/image.h"
+#include "broker/metadata/image_delta.h"
 
 namespace cordwood::broker {
 
@@ -28,7 +28,9 @@ class ReplicationQuota {
   // `side` is "leader" or "follower". `clock` must outlive the quota.
   ReplicationQuota(const std::string& side, const Config& config, const Clock& clock);
 
+  // These read all settings of an image, or the changes of the next one.
   void on_image(const metadata::Image& image);
+  void apply(const metadata::ImageChange& change);
 
   // Whether the throttle covers this broker's replica of the partition. Takes no lock if it covers none.
   bool is_throttled(const TopicPartition& partition) const;
@@ -45,6 +47,7 @@ class ReplicationQuota {
   // By topic. An empty set stands for all partitions.
   using ThrottledReplicas = std::map<std::string, std::set<PartitionId>>;
 
+  void add_topic(const std::string& topic, const metadata::ConfigValues& values, ThrottledReplicas& replicas) const;
   bool has_expired(const Window& window, MonotonicNs now) const;
 
   const std::string rate_key_;
@@ -69,6 +72,10 @@ class ReplicationQuotas {
   void on_image(const metadata::Image& image) {
     leader_.on_image(image);
     follower_.on_image(image);
+  }
+  void apply(const metadata::ImageChange& change) {
+    leader_.apply(change);
+    follower_.apply(change);
   }
 
   // For the records that this broker sends to followers.

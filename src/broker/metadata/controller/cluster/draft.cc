@@ -51,6 +51,7 @@ void Draft::add(MetadataRecord record) {
     apply_changes(with_changed_brokers_->features, delta.features);
     apply_changes(with_changed_brokers_->brokers, delta.brokers);
   }
+  copy_.reset();
   changes_.records.push_back(std::move(record));
 }
 
