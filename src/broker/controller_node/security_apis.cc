@@ -53,7 +53,8 @@ bool may_change_tokens(const Services& services, const protocol::Peer& client) {
 }
 
 TokenContext token_context(const Services& services, const metadata::Image& image, const Exchange& exchange) {
-  return {services.security.tokens(), image, exchange.peer().principal, services.environment.clock->now(), &services.security.token_ids()};
+  return {services.security.tokens(), image, exchange.peer().principal, services.environment.clock->now(),
+          &services.security.token_ids()};
 }
 
 template <class Request, class Response>
@@ -78,7 +79,8 @@ void serve(const Services& services, const metadata::Image& image, Exchange exch
 
 void serve(const Services& services, const metadata::Image& image, Exchange exchange,
            const protocol::DeleteAclsRequest& request) {
-  change_acls(services, std::move(exchange), request, "deleted", [&] { return decide_acl_change(image, services.log.index(), request); });
+  change_acls(services, std::move(exchange), request, "deleted",
+              [&] { return decide_acl_change(image, services.log.index(), request); });
 }
 
 void serve(const Services& services, const metadata::Image& image, Exchange exchange,

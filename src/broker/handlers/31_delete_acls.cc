@@ -8,9 +8,10 @@ namespace cordwood::broker {
 
 void handle_delete_acls(Broker& broker, Exchange exchange) {
   using Request = protocol::DeleteAclsRequest;
-  handle_acl_change<Request>(
-      broker, std::move(exchange), "deleted",
-      [&broker](const metadata::Image& image, const Request& request) { return decide_acl_change(image, broker.controller().index(), request); });
+  handle_acl_change<Request>(broker, std::move(exchange), "deleted",
+                             [&broker](const metadata::Image& image, const Request& request) {
+                               return decide_acl_change(image, broker.controller().index(), request);
+                             });
 }
 
 }  // namespace cordwood::broker

@@ -78,7 +78,8 @@ TEST(ImageListeners, AgreeWithTheImageAfterRandomChanges) {
     const std::shared_ptr<const Image> image = broker->image();
     expect_partitions_of(*image, *broker);
     for (const std::string user : {"0", "1", "2", "3"}) {
-      for (const std::string host : {"0", "1", "2", "3"}) expect_acls_of(*image, *broker, "User:" + user, "10.0.0." + host);
+      for (const std::string host : {"0", "1", "2", "3"})
+        expect_acls_of(*image, *broker, "User:" + user, "10.0.0." + host);
       EXPECT_EQ(broker->security().quotas().mutation_quota("User:" + user, "client", 19, 7) != nullptr,
                 image->quotas.contains(metadata::QuotaEntity{{{"user", user}}}));
     }

@@ -155,8 +155,9 @@ TEST(ImageChain, ReadersOnOtherThreadsSeeWholeImages) {
 
 TEST(ImageDelta, ATopicThatReturnsWithItsIdIsNotDeleted) {
   const Image before = image_with_large_topics();
-  const Records records{
-      {RemoveTopicRecord{kLarge}}, {TopicRecord{"large", kLarge}}, {PartitionRecord{.partition_id = 0, .topic_id = kLarge}}};
+  const Records records{{RemoveTopicRecord{kLarge}},
+                        {TopicRecord{"large", kLarge}},
+                        {PartitionRecord{.partition_id = 0, .topic_id = kLarge}}};
   const ImageDelta delta = next_delta(before, records);
   EXPECT_TRUE(delta.deleted_topics.empty());
   EXPECT_EQ(delta.topics.at(kLarge).partitions.size(), 99U);

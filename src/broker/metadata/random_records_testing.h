@@ -88,7 +88,8 @@ class RandomRecords {
     switch (below(12)) {
       case 0:
       case 1:
-        return add(AccessControlEntryRecord{acl, 2, name("t"), one_of(3), name("User:"), name("10.0.0."), 3, one_of(2)});
+        return add(
+            AccessControlEntryRecord{acl, 2, name("t"), one_of(3), name("User:"), name("10.0.0."), 3, one_of(2)});
       case 2:
         return add(RemoveAccessControlEntryRecord{acl});
       case 3:

@@ -18,8 +18,8 @@ void submit_token_decision(Broker& broker, Exchange exchange, const Response& on
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
   submit_to_controller(broker, [&broker, waiting, on_failure, decide](const metadata::Image& image) {
     const DelegationTokens& tokens = broker.security().tokens();
-    TokenDecision<Response> decided = decide(
-        TokenContext{tokens.settings(), image, waiting->peer().principal, broker.clock().now(), &tokens.ids()});
+    TokenDecision<Response> decided =
+        decide(TokenContext{tokens.settings(), image, waiting->peer().principal, broker.clock().now(), &tokens.ids()});
     metadata::Controller::Decision decision;
     decision.records = std::move(decided.records);
     decision.done = [waiting, on_failure, response = std::move(decided.response)](

@@ -37,7 +37,8 @@ void share_fetch::Manager::on_image(const metadata::Image& before, const metadat
 }
 
 Result<void> preflight::ClusterWatch::check_change(const metadata::Image& before, const metadata::Image& after) {
-  return check_change({before, std::make_shared<const metadata::Image>(after), metadata::compare_images(before, after)});
+  return check_change(
+      {before, std::make_shared<const metadata::Image>(after), metadata::compare_images(before, after)});
 }
 
 }  // namespace cordwood::broker

@@ -76,7 +76,8 @@ std::vector<const DecisionIndex::StoredAcl*> DecisionIndex::acl_candidates(const
     const std::size_t name = acl_field_hash(*fields.resource_name);
     const bool has_host = fields.principal && fields.host;
     const std::size_t host = has_host ? acl_field_hash(*fields.host) : 0;
-    for (auto at = acls_by_resource_.lower_bound({name, principal, host, Uuid()}); at != acls_by_resource_.end(); ++at) {
+    for (auto at = acls_by_resource_.lower_bound({name, principal, host, Uuid()}); at != acls_by_resource_.end();
+         ++at) {
       const auto& [its_name, its_principal, its_host, id] = *at;
       if (its_name != name || (fields.principal && its_principal != principal) || (has_host && its_host != host)) break;
       add(id);

@@ -249,7 +249,7 @@ class IsrManager::State : public std::enable_shared_from_this<State> {
   const ServiceEnvironment& env_;
   const ClusterRole& role_;
   const PartitionTable& partitions_;
-  std::string last_failure_;                           // used by the control loop only
+  std::string last_failure_;  // used by the control loop only
   std::atomic<bool> is_stopped_ = false;
   std::atomic<std::uint64_t> shrinks_ = 0;
   std::atomic<std::uint64_t> expands_ = 0;

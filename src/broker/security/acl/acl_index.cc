@@ -95,7 +95,8 @@ class AclIndex::Lookup {
   const PatternTable& table() const { return index_.table_of(query_.resource); }
 
   // One binary search for each size of network.
-  void visit_hosts(const std::multimap<IpNetwork, HostRights>& by_host, const Pattern& pattern, const Principal& principal) {
+  void visit_hosts(const std::multimap<IpNetwork, HostRights>& by_host, const Pattern& pattern,
+                   const Principal& principal) {
     if (!std::exchange(is_host_parsed_, true)) address_ = IpNetwork::of_address(query_.host);
     if (!address_) return;
     for (auto first = by_host.begin(); first != by_host.end();) {

@@ -261,7 +261,8 @@ protocol::DescribeAclsResponse describe_acls(const metadata::Image& image,
   return response;
 }
 
-AclChange<protocol::CreateAclsResponse> decide_acl_change(const metadata::Image& image, const metadata::DecisionIndex& index,
+AclChange<protocol::CreateAclsResponse> decide_acl_change(const metadata::Image& image,
+                                                          const metadata::DecisionIndex& index,
                                                           const protocol::CreateAclsRequest& request, Random& random) {
   std::vector<metadata::AccessControlEntry> acls;
   for (const auto& acl : request.creations) {
@@ -296,7 +297,8 @@ AclChange<protocol::CreateAclsResponse> decide_acl_change(const metadata::Image&
   return {{}, std::move(response)};
 }
 
-AclChange<protocol::DeleteAclsResponse> decide_acl_change(const metadata::Image& image, const metadata::DecisionIndex& index,
+AclChange<protocol::DeleteAclsResponse> decide_acl_change(const metadata::Image& image,
+                                                          const metadata::DecisionIndex& index,
                                                           const protocol::DeleteAclsRequest& request) {
   const auto rejected = [&](std::string message) {
     return AclChange<protocol::DeleteAclsResponse>{

@@ -134,7 +134,8 @@ void StandardAuthorizer::apply(const metadata::ImageChange& change) {
   if (change.delta.acls.empty()) return;
   impl_->index.update([&](Impl::Index& index) {
     for (const auto& [id, acl] : change.delta.acls) {
-      if (const auto old = change.before.acls.find(id); old != change.before.acls.end()) index.value().remove(old->second);
+      if (const auto old = change.before.acls.find(id); old != change.before.acls.end())
+        index.value().remove(old->second);
       if (acl) index.value().add(*acl);
     }
   });

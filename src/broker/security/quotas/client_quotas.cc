@@ -137,7 +137,8 @@ class ClientQuotas::State {
   }
 
   std::optional<AppliedQuota> find(QuotaType type, std::string_view principal, std::string_view client_id) const {
-    return table_.read([&](const QuotaTable& table) { return table.find(type, user_of_principal(principal), client_id); });
+    return table_.read(
+        [&](const QuotaTable& table) { return table.find(type, user_of_principal(principal), client_id); });
   }
 
   DurationMs charge(const AppliedQuota& quota, double amount) {

@@ -1,10 +1,11 @@
 #include "broker/security/tokens/token_decisions.h"
-#include "broker/security/tokens/token_ids.h"
 
 #include <openssl/crypto.h>
 
 #include <algorithm>
 #include <tuple>
+
+#include "broker/security/tokens/token_ids.h"
 
 namespace cordwood::broker {
 namespace {

@@ -1,12 +1,12 @@
 #include "broker/metadata/controller/cluster/draft.h"
 
+#include <variant>
+
 #include "base/check.h"
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/delta_operations.h"
-
-#include <variant>
 
 namespace cordwood::broker::metadata::cluster {
 namespace {

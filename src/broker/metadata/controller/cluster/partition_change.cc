@@ -186,7 +186,8 @@ bool change_partition(Draft& draft, const TopicState& topic, PartitionId index, 
   if (next.leader_recovery_state != before.leader_recovery_state) {
     record.leader_recovery_state = next.leader_recovery_state;
   }
-  if (needs_new_leader_epoch(draft.brokers_and_features(), before, next)) record.leader = next.leader ? next.leader->value : kNoLeader;
+  if (needs_new_leader_epoch(draft.brokers_and_features(), before, next))
+    record.leader = next.leader ? next.leader->value : kNoLeader;
   if (transition.elected_stale_replica()) {
     draft.warn(fmt::format("Broker {} became the leader of {}-{} in an unclean election, so records may be lost",
                            *next.leader, topic.name, index));
