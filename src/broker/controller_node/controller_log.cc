@@ -8,9 +8,9 @@
 
 #include "base/check.h"
 #include "broker/metadata/controller/broker_lifecycle.h"
-#include "broker/metadata/controller/decision_index.h"
 #include "broker/metadata/controller/deferred_start.h"
 #include "broker/metadata/controller/sole_voter.h"
+#include "broker/metadata/decision_index.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/image_chain.h"
 #include "broker/metadata/log/start_reserve.h"

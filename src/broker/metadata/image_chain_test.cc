@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "broker/metadata/controller/decision_index.h"
+#include "broker/metadata/decision_index.h"
 #include "broker/metadata/detail/delta_builder.h"
 #include "broker/metadata/random_records_testing.h"
 

@@ -11,7 +11,7 @@
 #include "base/mutex.h"
 #include "broker/lifecycle/worker_executor.h"
 #include "broker/metadata/controller/broker_lifecycle.h"
-#include "broker/metadata/controller/decision_index.h"
+#include "broker/metadata/decision_index.h"
 #include "broker/metadata/controller/deferred_start.h"
 #include "broker/metadata/controller/directory_identity.h"
 #include "broker/metadata/controller/sole_voter.h"

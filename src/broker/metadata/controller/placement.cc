@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "broker/metadata/controller/decision_index.h"
+#include "broker/metadata/decision_index.h"
 #include "broker/metadata/controller/striped_placement.h"
 #include "broker/metadata/features.h"
 

@@ -13,7 +13,7 @@
 
 #include "broker/api/request_limits.h"
 #include "broker/authorizer.h"
-#include "broker/metadata/controller/decision_index.h"
+#include "broker/metadata/decision_index.h"
 #include "broker/metadata/features.h"
 #include "broker/security/acl/acl_host.h"
 #include "protocol/acl_types.h"

@@ -1,4 +1,4 @@
-#include "broker/metadata/controller/decision_index.h"
+#include "broker/metadata/decision_index.h"
 
 #include <functional>
 
