@@ -18,13 +18,17 @@ set(installed_headers ${PROJECT_SOURCE_DIR}/cmake/installed_headers.txt)
 set(moved_headers ${PROJECT_SOURCE_DIR}/cmake/moved_headers.txt)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${installed_headers} ${moved_headers})
 
-# A header that has moved stays available under its old path.
+# A header that has moved stays available under its old path. An internal one without a successor becomes empty.
 set(forwarded "")
 file(STRINGS ${moved_headers} rows REGEX "^[^#]")
 foreach(row IN LISTS rows)
   separate_arguments(paths UNIX_COMMAND ${row})
   list(POP_FRONT paths old new)
-  file(CONFIGURE OUTPUT forwarding/${old} CONTENT "// This header has moved.\n#pragma once\n\n#include \"${new}\"\n")
+  if(new STREQUAL "-")
+    file(CONFIGURE OUTPUT forwarding/${old} CONTENT "// This header was internal, and is empty.\n#pragma once\n")
+  else()
+    file(CONFIGURE OUTPUT forwarding/${old} CONTENT "// This header has moved.\n#pragma once\n\n#include \"${new}\"\n")
+  endif()
   list(APPEND forwarded ${old})
 endforeach()
 

@@ -30,6 +30,10 @@ def released(kind):
     return lines
 
 
+def is_internal(header):
+    return re.search(r"^broker/handlers/|_impl\.h$|\bdetail/", header) is not None
+
+
 def listed_headers():
     """Maps each path in cmake/installed_headers.txt to the word that follows it, if any."""
     lines = (ROOT / "cmake/installed_headers.txt").read_text().splitlines()
@@ -115,8 +119,16 @@ def test_an_accidental_header_is_found():
 
 
 def test_every_released_header_is_still_listed():
-    promised = {name for name in released("headers") if not re.search(r"^broker/handlers/|_impl\.h$|\bdetail/", name)}
-    assert promised - listed_headers().keys() == set()
+    assert {name for name in released("headers") if not is_internal(name)} - listed_headers().keys() == set()
+
+
+def test_only_internal_headers_are_installed_empty(include_folder):
+    rows = [line.split() for line in (ROOT / "cmake/moved_headers.txt").read_text().splitlines()]
+    emptied = [row[0] for row in rows if row[1:] == ["-"]]
+    assert "broker/handlers/dispatch.h" in emptied
+    assert [name for name in emptied if not is_internal(name)] == []
+    for name in emptied:
+        assert re.sub(r"//.*", "", (include_folder / name).read_text()).split() == ["#pragma", "once"], name
 
 
 def test_find_package_accepts_every_released_version_and_has_its_targets(prefix, tmp_path):

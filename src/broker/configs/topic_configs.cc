@@ -136,11 +136,6 @@ const TopicKey* find_topic_key(std::string_view name) {
   return at == kTopicTable.end() ? nullptr : &*at;
 }
 
-bool is_topic_list_config(const std::string& name) {
-  const TopicKey* key = find_topic_key(name);
-  return key != nullptr && key->type == ConfigType::list;
-}
-
 std::optional<std::string> validate_topic_configs(const Config& config, const Image& image,
                                                   const ConfigValues& overrides) {
   std::vector<std::string> names;

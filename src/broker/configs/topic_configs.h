@@ -50,6 +50,7 @@ storage::LogConfig make_log_config(const Config& config, const metadata::Image& 
                                    const metadata::ConfigValues& overrides);
 
 // True for a setting whose value is a list, on which APPEND and SUBTRACT work; false for unknown names too.
+// For released programs (compat/).
 bool is_topic_list_config(const std::string& name);
 
 }  // namespace cordwood::broker::configs

@@ -237,11 +237,5 @@ TEST(MakeLogConfig, PassesOverWhatItCannotRead) {
   EXPECT_EQ(make_log_config(Config{}, image, std::string("t")).segment_bytes, ByteCount{2'000'000});
 }
 
-TEST(IsTopicListConfig, KnowsLists) {
-  EXPECT_TRUE(is_topic_list_config("cleanup.policy"));
-  EXPECT_FALSE(is_topic_list_config("retention.ms"));
-  EXPECT_FALSE(is_topic_list_config("nope"));
-}
-
 }  // namespace
 }  // namespace cordwood::broker::configs::topic_configs_test

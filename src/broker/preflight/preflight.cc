@@ -60,11 +60,6 @@ Report examine(io::FileSystem& fs, const Config& config) {
   return report;
 }
 
-Result<void> require_safe_start(storage::LogEnvironment environment, const Config& config) {
-  TRY(examine_for_start(std::move(environment), config));
-  return {};
-}
-
 Result<Report> examine_for_start(storage::LogEnvironment environment, const Config& config) {
   TRY(require_unlocked(*environment.fs, config));
   Report report = examine(*environment.fs, config);

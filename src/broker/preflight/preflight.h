@@ -29,9 +29,9 @@ Report examine(io::FileSystem& fs, const Config& config);
 
 // The first step of a start. Fails with Errc::locked if another process holds a directory, and with the text of all
 // rejecting findings if there are any. Otherwise logs each warning once.
-Result<void> require_safe_start(storage::LogEnvironment environment, const Config& config);
-
-// Does the same, and returns the report.
 Result<Report> examine_for_start(storage::LogEnvironment environment, const Config& config);
+
+// The same without the report. For released programs (compat/).
+Result<void> require_safe_start(storage::LogEnvironment environment, const Config& config);
 
 }  // namespace cordwood::broker::preflight

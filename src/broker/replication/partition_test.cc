@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "broker/replication/partition_table.h"
-#include "broker/scratch_pool.h"
 #include "broker/storage_errors.h"
 #include "io/memory_file_system.h"
 #include "record/builder.h"
@@ -185,26 +184,6 @@ TEST(StorageErrors, FaultsHaveTheirCodes) {
   for (Errc harmless : {Errc::closed, Errc::no_space, Errc::out_of_range, Errc::corrupt, Errc::limit}) {
     EXPECT_FALSE(takes_directory_offline(harmless));
   }
-}
-
-TEST(ScratchPool, AnOwnerFindsWhatItLeft) {
-  ScratchPool<std::vector<int>> pool;
-  int owner = 0;
-  const int* kept = nullptr;
-  {
-    auto first = pool.take(&owner);
-    first->assign(100, 7);
-    kept = first->data();
-    // Taken twice at a time there are two.
-    auto second = pool.take(&owner);
-    EXPECT_TRUE(second->empty());
-  }
-  // Both were kept, and are given out again before a new one is made.
-  const auto again = pool.take(&owner);
-  const auto other = pool.take(&owner);
-  const auto another = pool.take(&owner);
-  EXPECT_TRUE((again->data() == kept) != (other->data() == kept));
-  EXPECT_TRUE(another->empty());
 }
 
 }  // namespace

@@ -78,12 +78,6 @@ std::optional<IndexEntry> OffsetIndex::first_at_or_after(FilePosition wanted) co
   return found;
 }
 
-std::optional<IndexEntry> OffsetIndex::last_at_or_before(FilePosition wanted) const {
-  const std::optional<IndexEntry> found = neighbors_of(wanted, ReadMode::may_wait).value().at_or_before;
-  if (found && (found->offset < base_offset_ || found->position < FilePosition{0})) return std::nullopt;
-  return found;
-}
-
 Result<void> OffsetIndex::append(Offset last_offset, FilePosition batch_start) {
   constexpr std::int64_t kLargest = std::numeric_limits<std::int32_t>::max();
   if (last_offset < base_offset_ || last_offset.value - base_offset_.value > kLargest || batch_start.value < 0 ||

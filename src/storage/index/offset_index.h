@@ -57,6 +57,7 @@ class OffsetIndex {
   std::optional<IndexEntry> first_at_or_after(FilePosition position) const;
 
   // The largest entry whose position is at or below `position`, if any.
+  // For released programs (compat/).
   std::optional<IndexEntry> last_at_or_before(FilePosition position) const;
 
   // Errors: limit when full; out_of_range when `last_offset` or `batch_start` does not fit 32 bits; corrupt when

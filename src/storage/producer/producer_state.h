@@ -176,6 +176,7 @@ class ProducerState {
 
   // Knows of this producer's batches what `other` knows, to see which ones could follow them. Of transactions nothing but
   // the producer's own.
+  // For released programs (compat/).
   void look_ahead_from(const ProducerState& other, std::int64_t producer_id);
 
   // Restores an entry read from a snapshot; expired ones (no open transaction) are dropped.

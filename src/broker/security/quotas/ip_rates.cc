@@ -86,10 +86,6 @@ std::optional<std::string> resolve_quota_host(const std::string& host_name) {
   return canonical_ip_address(address.substr(0, address.find('%')));
 }
 
-IpConnectionRates ip_connection_rates(const metadata::Image& image, const HostResolver& resolve) {
-  return resolve_ip_rates(stored_ip_rates(image), resolve);
-}
-
 std::optional<IpConnectionRates> IpRateTracker::update(const metadata::Image& image) {
   StoredIpRates stored = stored_ip_rates(image);
   if (stored == stored_) return std::nullopt;

@@ -29,6 +29,7 @@ std::optional<std::string> canonical_ip_address(const std::string& name);
 
 // Kafka also accepts a host name in place of an address. `resolve` is called for such entities only, and those that it
 // cannot resolve are left out.
+// For released programs (compat/).
 IpConnectionRates ip_connection_rates(const metadata::Image& image, const HostResolver& resolve = resolve_quota_host);
 
 // Follows the images, so that host names are resolved only when an IP quota changes.

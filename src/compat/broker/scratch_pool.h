@@ -1,4 +1,4 @@
-// broker/scratch_pool.h — objects that are expensive to make, kept between the requests of one loop.
+// Objects that are expensive to make, kept between the requests of one loop.
 //
 // A request message keeps the capacity of its vectors and strings when it is decoded into again; so each loop decodes
 // into the one it used before. The slot is chosen by the loop's address: a loop finds its own object in its cache, and

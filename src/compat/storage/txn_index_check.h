@@ -1,4 +1,4 @@
-// storage/index/txn_index_check.h — whether an entry of a .txnindex fits an aborted transaction as the batches tell it, in a log without
+// Whether an entry of a .txnindex fits an aborted transaction as the batches tell it, in a log without
 // lost markers. It is kept for users of the installed headers. Cordwood itself judges an index with storage/index/txn_index_audit.h.
 //
 // The two may rightly differ in what lies below the log start: a log that makes its producers' state anew, as after a truncation,
