@@ -11,24 +11,34 @@ MAX_FILES_PER_FOLDER = 40
 MAX_FILES_PER_CLASS = 2
 ONE_FILE_PER_API = "broker/handlers"
 
-# Folders in layers, lowest first. A folder may include those of its own layer and of lower ones.
-LAYERS = [
-    [
-        {"storage/index", "storage/segment", "storage/producer", "storage/recovery", "storage/health"},
-        {"storage/log", "storage/repair"},
-        {"storage/cleaner", "storage/check"},
-        {"storage/manager"},
+# Layers, lowest first. A file may include those of its own layer and of lower ones. A name stands for a folder, for a
+# header with its .cc file, or for a single file.
+LAYERS = {
+    "storage": [
+        "index segment producer recovery health",
+        "log repair",
+        "cleaner check",
+        "manager",
     ],
-    [
-        {"broker/metadata", "broker/configs"},
-        {"broker/preflight", "broker/replication"},
-        {"broker/coordinator"},
-        {"broker/groups", "broker/transactions", "broker/share_state", "broker/telemetry"},
-        {"broker/share_fetch"},
-        {"broker/handlers", "broker/pipeline", "broker/cluster", "broker/controller_node"},
-        {"broker/simulation"},
+    "broker": [
+        "metadata configs api common config dynamic_settings directory_claim topic_creation replication_health "
+        "exchange authorizer request_meter storage_errors",
+        "role security",
+        "replication admin preflight",
+        "coordinator",
+        "groups transactions share_state telemetry",
+        "produce fetch share_fetch",
+        "broker.h handlers pipeline controller_node view totals maintenance local_connection integrity",
+        "broker.cc lifecycle cluster",
+        "simulation",
     ],
-]
+}
+RANKS = {
+    f"{library}/{name}": rank
+    for library, layers in LAYERS.items()
+    for rank, layer in enumerate(layers)
+    for name in layer.split()
+}
 # Includes that point upwards, as (including file, header). Do not add to this list: move what is shared down instead.
 UPWARD_INCLUDES = {
     ("storage/index/lookup_trace.cc", "storage/log/retention.h"),
@@ -38,6 +48,39 @@ UPWARD_INCLUDES = {
     ("storage/log/maintenance/cleaner_access.cc", "storage/cleaner/cleanable.h"),
 }
 
+# The files in broker/handlers/, apart from tests.
+HANDLER_FILE = re.compile(r"\d\d_\w+\.cc|api_table\.(h|cc)")
+# The machinery of Produce, which belongs in broker/produce/. Do not add to this list.
+PRODUCE_LEFTOVERS = ("produce_", "produced_batch.", "rejected_batches.", "scratch.")
+
+# The files that may use is_cluster_member. Other code asks ClusterRole for the difference that matters to it.
+KNOW_THE_ROLE = (
+    # They read or check the settings, before a role exists.
+    "broker/config.h",
+    "broker/configs/broker_configs.cc",
+    "broker/configs/cluster_settings.",
+    "broker/configs/listeners.cc",
+    "broker/dynamic_settings.cc",
+    "broker/preflight/preflight.cc",
+    "offline/check/explain.cc",
+    "offline/check/trial_start.",
+    # They choose the role.
+    "broker/broker.",
+    "broker/simulation/machine.cc",
+    "cordwood/host_program.cc",
+    "node/cluster/cluster_layout.cc",
+    # Released structs have a field of this name, which is set from ClusterRole.
+    "broker/groups/environments.h",
+    "broker/groups/group_shard.",
+    "broker/groups/share/state_tracker.cc",
+    "broker/transactions/transaction_rules.",
+    "broker/transactions/transaction_shard.cc",
+    # These belong with PRODUCE_LEFTOVERS.
+    "broker/handlers/00_produce.cc",
+    "broker/handlers/produce_wait.cc",
+)
+
+INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
 # The start of an out-of-line method definition. The group is the outermost class.
 METHOD = re.compile(r"^(?:[A-Za-z][^\n(=;]*[ &*])?([A-Z]\w+)::(?:[A-Z]\w+::)*~?\w+\(", re.MULTILINE)
 NAMESPACE = re.compile(r"^namespace ([\w:]+) \{", re.MULTILINE)
@@ -73,27 +116,63 @@ def scattered_classes(sources: dict[str, str]) -> list[str]:
     ]
 
 
+def rank_of(path: str) -> int | None:
+    name = "/".join(path.split("/")[:2])
+    return RANKS.get(name, RANKS.get(name.partition(".")[0]))
+
+
+def unranked_parts(sources: dict[str, str]) -> list[str]:
+    paths = [path for path in sources if path.startswith("broker/") and not is_test(path) and rank_of(path) is None]
+    return [
+        f"src/{name} has no rank; add it to LAYERS in tools/check_structure.py"
+        for name in sorted({"/".join(path.split("/")[:2]) for path in paths})
+    ]
+
+
 def points_upwards(path: str, header: str) -> bool:
-    for layers in LAYERS:
-        rank = {folder: number for number, layer in enumerate(layers) for folder in layer}
-        own, other = (rank.get("/".join(name.split("/")[:2])) for name in (path, header))
-        if own is not None and other is not None:
-            return other > own
-    return False
+    own, other = rank_of(path), rank_of(header)
+    return path.split("/")[0] == header.split("/")[0] and own is not None and other is not None and other > own
 
 
 def upward_includes(sources: dict[str, str]) -> list[str]:
     return [
         f"src/{path}: {header} is in a higher layer"
+        + ("; pass in the parts that this code needs" if header == "broker/broker.h" else "")
         for path, text in sources.items()
-        for header in re.findall(r'^#include "([^"]+)"', text, re.MULTILINE)
+        for header in INCLUDE.findall(text)
         if not is_test(path) and points_upwards(path, header) and (path, header) not in UPWARD_INCLUDES
+    ]
+
+
+def machinery_among_handlers(sources: dict[str, str]) -> list[str]:
+    folder = ONE_FILE_PER_API + "/"
+    names = [path.removeprefix(folder) for path in sources if path.startswith(folder) and not is_test(path)]
+    return [
+        f"src/{folder}{name} is not a handler; move it to the folder of its subject"
+        for name in names
+        if not HANDLER_FILE.fullmatch(name) and not name.startswith(PRODUCE_LEFTOVERS)
+    ]
+
+
+def role_questions(sources: dict[str, str]) -> list[str]:
+    return [
+        f"src/{path}: uses is_cluster_member; ask ClusterRole for the difference that matters"
+        for path, text in sources.items()
+        if is_product(path) and "is_cluster_member" in text and not path.startswith(KNOW_THE_ROLE)
     ]
 
 
 def check_structure(sources: dict[str, str]) -> list[str]:
     """`sources` maps paths below src/ to their text."""
-    return crowded_folders(sources) + scattered_classes(sources) + upward_includes(sources)
+    rules = (
+        crowded_folders,
+        scattered_classes,
+        unranked_parts,
+        upward_includes,
+        machinery_among_handlers,
+        role_questions,
+    )
+    return [finding for rule in rules for finding in rule(sources)]
 
 
 def main() -> int:

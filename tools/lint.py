@@ -60,7 +60,7 @@ EXTRA = {
 RESTRICTED = [
     ("inspector/", "broker/broker.h", ("inspector/demos/",), "use broker/view.h or broker/maintenance.h"),
     ("inspector/", "broker/local_connection.h", ("inspector/demos/",), "use broker/view.h or broker/maintenance.h"),
-    ("", "broker/handlers/", ("broker/",), "send a request"),
+    ("", "broker/handlers/", ("broker/handlers/", "broker/pipeline/", "broker/broker.cc"), "send a request"),
     ("", "broker/pipeline/request_", ("broker/pipeline/", "broker/broker.cc"), "use the Exchange"),
 ]
 
@@ -232,7 +232,8 @@ def self_test():
         (check_layers, "src/inspector/x.cc", '#include "node/node.h"\n', True),
         (check_layers, "src/inspector/x.cc", '#include "node/metrics.h"\n', False),
         (check_layers, "src/broker/handlers/x.cc", '#include "broker/pipeline/request_metrics.h"\n', True),
-        (check_layers, "src/node/x.cc", '#include "broker/handlers/dispatch.h"\n', True),
+        (check_layers, "src/node/x.cc", '#include "broker/handlers/api_table.h"\n', True),
+        (check_layers, "src/broker/controller_node/x.cc", '#include "broker/handlers/api_table.h"\n', True),
         (check_layers, "src/net/x.cc", '#include "compat/net/x.h"\n', True),
         (check_layers, "src/compat/net/x.cc", '#include "compat/net/x.h"\n', False),
         (check_layers, "src/compat/net/x.cc", '#include "broker/broker.h"\n', True),

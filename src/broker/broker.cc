@@ -7,12 +7,15 @@
 #include "base/cpus.h"
 #include "base/io_pool.h"
 #include "base/metrics/registry.h"
+#include "broker/api/request_limiter.h"
 #include "broker/api/request_limits.h"
+#include "broker/api/request_worker.h"
 #include "broker/cluster/cluster_member.h"
 #include "broker/common/advertised_address.h"
 #include "broker/common/service_environment.h"
 #include "broker/common/worker_executor.h"
 #include "broker/configs/topic_configs.h"
+#include "broker/fetch/service.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/scratch.h"
 #include "broker/lifecycle/failure_monitor.h"
@@ -25,6 +28,7 @@
 #include "broker/replication/fetch_session.h"
 #include "broker/replication/local_marker_channel.h"
 #include "broker/replication/partition_flusher.h"
+#include "broker/replication/partition_locator.h"
 #include "broker/role/topic_creator.h"
 #include "broker/security/security.h"
 #include "broker/share_fetch/dependencies.h"
@@ -93,6 +97,7 @@ void Broker::start_executors(const StartOptions& options) {
   timers_ = timer_thread_ ? timer_thread_.get() : options.timer_executor;
   io_pool_ = options.io_executor != nullptr ? std::make_unique<IoPool>(*timers_, *options.io_executor)
                                             : std::make_unique<IoPool>(*timers_, kMaxIoThreads);
+  request_worker_ = std::make_unique<RequestWorker>(clock(), shared_executor_ != nullptr ? background_ : nullptr);
 }
 
 // The only place that chooses between the roles.
@@ -130,6 +135,7 @@ void Broker::create_partitions() {
         return configs::make_log_config(config_, image, topic);
       },
       logger(), cluster_role_->repairs_replicas() ? Deployment::cluster_member : Deployment::single_node);
+  locator_ = std::make_unique<PartitionLocator>(*service_environment_, *cluster_role_, *partitions_, *logs_);
   log_failures_ = std::make_unique<LogFailures>(*logs_, [this] { notice_failed_directories(); });
   group_commit_ = shared_executor_ != nullptr ? std::make_unique<storage::GroupCommit>(*background_)
                                               : std::make_unique<storage::GroupCommit>();
@@ -144,11 +150,13 @@ void Broker::create_services() {
   fetch_sessions_ = std::make_unique<FetchSessionCache>(
       static_cast<std::size_t>(std::max(0, config_.max_incremental_fetch_session_cache_slots)), random(), clock());
   fetch_sessions_->limit_memory({memory().sessions().value / 8 * 3});
-  scratch_ = std::make_unique<HandlerScratch>(*io_pool_, memory());
+  scratch_ = std::make_unique<HandlerScratch>(*io_pool_);
   scratch_->max_whole_batch = max_whole_batch_on_loop(
       memory().total(), config_.num_network_threads > 0 ? config_.num_network_threads : available_cpus());
-  if (shared_executor_ != nullptr) scratch_->worker.use_executor(*background_);
+  request_limiter_ = std::make_unique<RequestLimiter>(env);
   delayed_operations_ = std::make_unique<DelayedOperations>();
+  fetches_ = std::make_unique<FetchService>(FetchDependencies{env, role, *locator_, *log_failures_, *delayed_operations_,
+                                                              *fetch_sessions_, security_->quotas(), *request_worker_});
   producer_ids_ = std::make_unique<ProducerIdAllocator>(
       [this](std::function<void(Result<ProducerIdAllocator::Block>)> done) { role_->allocate_producer_ids(std::move(done)); });
   topic_creator_ = std::make_unique<TopicCreator>(env, role);
@@ -156,7 +164,8 @@ void Broker::create_services() {
   share_coordinator_ =
       std::make_shared<share_state::Coordinator>(env, role, *partitions_, *flusher_, *log_failures_, *topic_creator_);
   share_partitions_ = std::make_shared<share_fetch::Manager>(share_fetch::Dependencies{
-      env, role, *partitions_, *log_failures_, *share_coordinator_, *delayed_operations_, security_->quotas()});
+      env, role, *partitions_, *log_failures_, *share_coordinator_, *delayed_operations_, security_->quotas(), *locator_,
+      *request_worker_});
   groups_ = std::make_unique<groups::Coordinator>(env, role, *partitions_, *flusher_, *share_coordinator_);
   marker_channel_ = std::make_shared<LocalMarkerChannel>(
       env, *partitions_, *flusher_, *log_failures_,
@@ -203,7 +212,7 @@ void Broker::hand_over(std::function<void()> done) { role_->hand_over(std::move(
 void Broker::stop_disk_work() {
   if (role_) role_->stop();
   if (security_) security_->stop();
-  if (scratch_) scratch_->worker.stop();
+  if (request_worker_) request_worker_->stop();
   if (timer_thread_) timer_thread_->stop();
   if (io_pool_) io_pool_->stop();
   if (log_mover_) log_mover_->stop();

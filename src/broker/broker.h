@@ -61,15 +61,19 @@ class ClusterMember;
 class ClusterRole;
 class DelayedOperations;
 class FailureMonitor;
+class FetchService;
 class FetchSessionCache;
 class IsrManager;
 class LocalMarkerChannel;
 class LogFailures;
 class MarkerChannel;
 class PartitionFlusher;
+class PartitionLocator;
 class ProducerIdAllocator;
 class ReplicaFetchers;
 class ReplicationQuotas;
+class RequestLimiter;
+class RequestWorker;
 class Role;
 class Security;
 class SingleNode;
@@ -152,12 +156,17 @@ class Broker {
   storage::LogManager& logs() { return *logs_; }
   // For reports. Code that depends on a difference between the roles asks cluster_role().
   bool is_cluster_member() const { return config_.is_cluster_member; }
-  // Internal: these five types are not installed.
+  // Internal: these types are not installed.
   const ServiceEnvironment& service_environment() const { return *service_environment_; }
   ClusterRole& cluster_role() const { return *cluster_role_; }
   LogFailures& log_failures() { return *log_failures_; }
   PartitionFlusher& flusher() { return *flusher_; }
   TopicCreator& topic_creator() { return *topic_creator_; }
+  const PartitionLocator& locator() const { return *locator_; }
+  FetchService& fetches() { return *fetches_; }
+  RequestLimiter& request_limiter() { return *request_limiter_; }
+  RequestWorker& request_worker() { return *request_worker_; }
+
   metadata::MetadataSource& metadata_source() const { return *metadata_source_; }
   std::shared_ptr<const metadata::Image> image() const { return metadata_source_->image(); }
   // Of the current registration; -1 before the first.
@@ -189,7 +198,8 @@ class Broker {
   ProducerIdAllocator& producer_ids() { return *producer_ids_; }
   storage::LogMover& log_mover() { return *log_mover_; }
   DelayedOperations& delayed_operations() { return *delayed_operations_; }
-  ParkedFetches& parked_fetches() { return *delayed_operations_; }  // an older name
+  // For released programs (compat/).
+  ParkedFetches& parked_fetches();
   HandlerScratch& scratch() { return *scratch_; }
   // One thread for the upkeep of the logs: flushes after a roll, checkpoints, retention. A slow disk delays all of it,
   // so no request or timer should wait for this thread.
@@ -244,6 +254,7 @@ class Broker {
   std::unique_ptr<ThreadExecutor> timer_thread_;  // null if StartOptions names an executor for timers
   Executor* timers_ = nullptr;
   std::unique_ptr<IoPool> io_pool_;
+  std::unique_ptr<RequestWorker> request_worker_;
   std::shared_ptr<Security> security_;
   std::unique_ptr<storage::LogManager> logs_;
   std::unique_ptr<ServiceEnvironment> service_environment_;
@@ -253,14 +264,17 @@ class Broker {
   ClusterRole* cluster_role_ = nullptr;  // role_ owns these two
   metadata::MetadataSource* metadata_source_ = nullptr;
   std::unique_ptr<PartitionTable> partitions_;
+  std::unique_ptr<PartitionLocator> locator_;
   std::unique_ptr<LogFailures> log_failures_;
   std::unique_ptr<storage::GroupCommit> group_commit_;
   std::unique_ptr<PartitionFlusher> flusher_;
   std::unique_ptr<TopicCreator> topic_creator_;
   std::unique_ptr<FetchSessionCache> fetch_sessions_;
   std::unique_ptr<ProducerIdAllocator> producer_ids_;
+  std::unique_ptr<RequestLimiter> request_limiter_;
+  std::unique_ptr<FetchService> fetches_;
   std::unique_ptr<HandlerScratch> scratch_;
-  std::unique_ptr<DelayedOperations> delayed_operations_;  // destroyed before scratch_, whose leases they may hold
+  std::unique_ptr<DelayedOperations> delayed_operations_;  // destroyed before the parts that they refer to
   std::shared_ptr<share_state::Coordinator> share_coordinator_;
   std::shared_ptr<share_fetch::Manager> share_partitions_;
   std::shared_ptr<telemetry::ClientMetrics> client_metrics_;

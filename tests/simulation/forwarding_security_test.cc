@@ -4,7 +4,7 @@
 
 #include <variant>
 
-#include "broker/handlers/forwarding/error_responses.h"
+#include "broker/admin/error_responses.h"
 #include "broker/role/client_identity.h"
 #include "broker/security/acl/standard_authorizer.h"
 #include "broker/simulation/owned_frame.h"

@@ -7,8 +7,8 @@
 #include <set>
 #include <utility>
 
-#include "broker/handlers/forwarding/advertised_apis.h"
-#include "broker/handlers/forwarding/error_responses.h"
+#include "broker/admin/error_responses.h"
+#include "broker/pipeline/forwarding/advertised_apis.h"
 #include "broker/role/topic_creator.h"
 #include "cluster_testing.h"
 #include "protocol/messages/api_versions.h"

@@ -4,9 +4,9 @@
 #include <map>
 #include <set>
 
-#include "broker/handlers/partition_lookup.h"
 #include "broker/metadata/features.h"
 #include "broker/preflight/cluster_watch.h"
+#include "broker/replication/partition_locator.h"
 #include "cluster_testing.h"
 #include "protocol/messages/alter_replica_log_dirs.h"
 #include "protocol/messages/assign_replicas_to_dirs.h"
@@ -360,7 +360,7 @@ TEST(MemberDirectories, APartitionWhoseLogIsBeingCreatedIsNoStorageError) {
   std::vector<ErrorCode> errors;
   cluster.machine(1).disk_faults().before_each_call([&](io::FileCall call, const std::string& path) {
     if (call == io::FileCall::create && path.contains("t-0"))
-      errors.push_back(locate(cluster.broker(1), "t", {0}).error);
+      errors.push_back(cluster.broker(1).locator().locate("t", {0}).error);
   });
   cluster.create_topic("t", {{1}});
   cluster.machine(1).disk_faults().before_each_call(nullptr);

@@ -7,6 +7,7 @@
 #include "broker/cluster/fetcher_setup.h"
 #include "broker/configs/cluster_settings.h"
 #include "broker/configs/topic_configs.h"
+#include "broker/fetch/service.h"
 #include "broker/metadata/observer/metadata_observer.h"
 #include "broker/metadata/observer/remote_controller_channel.h"
 #include "broker/replication/follower/replica_fetchers.h"
@@ -84,6 +85,7 @@ ClusterRole& ClusterMember::cluster_role() {
 Result<void> ClusterMember::start(Broker::StartOptions options) {
   options_ = std::move(options);
   isr_manager_ = std::make_unique<IsrManager>(broker().service_environment(), *cluster_role_, broker().partitions());
+  broker().fetches().serve_followers(*isr_manager_, quotas_->leader());
   fetchers_ = std::make_unique<ReplicaFetchers>(fetcher_context_of(broker()));
   create_healer();
   session_ = std::make_unique<ControllerSession>(

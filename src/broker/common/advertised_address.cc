@@ -21,4 +21,21 @@ std::pair<std::string, std::int32_t> advertised_address(const Config& config, co
   return {peer.local_host, peer.local_port};
 }
 
+std::optional<std::pair<std::string, std::int32_t>> address_for_client(const Config& config, const protocol::Peer& peer,
+                                                                       const metadata::BrokerRegistration& broker) {
+  if (broker.id == config.node_id) return advertised_address(config, peer);
+  for (const metadata::Endpoint& endpoint : broker.endpoints) {
+    if (endpoint.name == peer.listener_name) return std::pair(endpoint.host, std::int32_t{endpoint.port});
+  }
+  return std::nullopt;
+}
+
+std::optional<std::pair<std::string, std::int32_t>> live_address(const Config& config, const protocol::Peer& peer,
+                                                                 const metadata::Image& image, NodeId node) {
+  if (node == config.node_id) return advertised_address(config, peer);
+  const auto registration = image.brokers.find(node);
+  if (registration == image.brokers.end() || registration->second.fenced) return std::nullopt;
+  return address_for_client(config, peer, registration->second);
+}
+
 }  // namespace cordwood::broker

@@ -10,13 +10,12 @@
 #include <utility>
 #include <vector>
 
+#include "broker/admin/cluster_access.h"
+#include "broker/admin/config_alteration.h"
 #include "broker/api/request_limits.h"
 #include "broker/controller_node/commit.h"
 #include "broker/controller_node/controller_security.h"
 #include "broker/controller_node/security_apis.h"
-#include "broker/handlers/config_alteration.h"
-#include "broker/handlers/forwarding/cluster_access.h"
-#include "broker/handlers/topic_view.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/cluster/broker_requests.h"
 #include "broker/metadata/controller/cluster/config_changes.h"
@@ -28,6 +27,7 @@
 #include "broker/metadata/controller/node_descriptions.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/first_use.h"
+#include "broker/security/acl/authorized_operations.h"
 #include "broker/security/acl/topic_access.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "protocol/header.h"

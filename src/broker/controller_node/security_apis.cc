@@ -9,9 +9,9 @@
 #include <utility>
 
 #include "base/text/log_escape.h"
+#include "broker/admin/cluster_access.h"
 #include "broker/controller_node/commit.h"
 #include "broker/controller_node/controller_security.h"
-#include "broker/handlers/forwarding/cluster_access.h"
 #include "broker/security/acl/acl_requests.h"
 #include "broker/security/quotas/quota_decisions.h"
 #include "broker/security/scram/scram_credentials.h"

@@ -19,6 +19,7 @@
 #include "broker/groups/caller.h"
 #include "broker/groups/feature_activation.h"
 #include "broker/groups/offsets_topic.h"
+#include "broker/groups/streams/topology/internal_topic_creator.h"
 #include "broker/metadata/image_delta.h"
 #include "protocol/error_code.h"
 #include "protocol/messages/delete_groups.h"
@@ -128,6 +129,7 @@ class Coordinator {
   PartitionId partition_for(std::string_view group_id) const;
 
   FeatureGate& features() { return features_; }
+  streams::InternalTopicCreator& streams_topic_creator() { return streams_topic_creator_; }
   RaisableFeatures& raisable_features() { return features_.raisable(); }
   // For the functions of share/offset_changes.h and share/offset_reader.h.
   const share::AdminDependencies& share_admin() const { return *share_admin_; }
@@ -144,6 +146,7 @@ class Coordinator {
   const ServiceEnvironment& env_;
   const ClusterRole& role_;
   FeatureGate features_;
+  streams::InternalTopicCreator streams_topic_creator_;
   std::shared_ptr<GroupEnvironment> environment_;
   std::shared_ptr<DeletedTopics> deleted_topics_;
   std::shared_ptr<GroupRuntime> shards_;  // the expiry timer holds it weakly

@@ -19,11 +19,11 @@
 #include "base/resources/memory_budget.h"
 #include "base/threads/prefetch.h"
 #include "base/threads/spares.h"
+#include "broker/api/request_limits.h"
+#include "broker/api/request_worker.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
-#include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/produce_layout.h"
 #include "broker/handlers/produce_merge.h"
 #include "broker/handlers/produce_verification.h"
@@ -35,6 +35,7 @@
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/leader/forgotten_batches.h"
 #include "broker/replication/partition.h"
+#include "broker/replication/partition_locator.h"
 #include "broker/request_meter.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/security.h"
@@ -64,6 +65,14 @@ bool is_compressed(BytesView records) {
 bool is_first_idempotent_batch(BytesView records) {
   const std::optional<record::BatchHeader> header = peek_batch_header(records);
   return header && header->has_producer_id() && !header->is_transactional() && header->base_sequence == 0;
+}
+
+// Runs `task` on the request worker, at once if the caller is already there. The caller must otherwise be on `loop`.
+void run_on_worker(Broker& broker, Executor& loop, std::function<void()> task) {
+  if (RequestWorker::is_current_thread()) return task();
+  // Writing the staged batches keeps a connection's records in order.
+  broker.scratch().produce_turns.run(loop);
+  broker.request_worker().post(std::move(task));
 }
 
 class ProduceCall final : public StagedProduce {
@@ -244,7 +253,7 @@ class ProduceCall final : public StagedProduce {
         error == ErrorCode::INVALID_REQUIRED_ACKS) {
       return;
     }
-    const Located located = by_id() ? locate(broker_, topic.topic_id, id) : locate(broker_, topic.name, id);
+    const Located located = by_id() ? broker_.locator().locate(topic.topic_id, id) : broker_.locator().locate(topic.name, id);
     if (located.partition) located.partition->count_produce_requests(1, error);
   }
 
@@ -255,13 +264,13 @@ class ProduceCall final : public StagedProduce {
       if (ErrorCode error = verification_->request_error(into.error_message); error != ErrorCode::NONE) return error;
     }
     PartitionId id{asked.index};
-    Located located = by_id() ? locate(broker_, topic.topic_id, id) : locate(broker_, topic.name, id);
-    const Verdict verdict = by_id() ? authorize_by_topic_id(broker_, exchange_, Operation::write, topic.topic_id, located)
+    Located located = by_id() ? broker_.locator().locate(topic.topic_id, id) : broker_.locator().locate(topic.name, id);
+    const Verdict verdict = by_id() ? broker_.locator().authorize_by_topic_id(exchange_, Operation::write, topic.topic_id, located)
                                     : authorise(exchange_, Operation::write, Resource::topic, topic.name);
     if (verdict == Verdict::denied) return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
     if (!located.partition) {
       if (located.error == ErrorCode::NOT_LEADER_OR_FOLLOWER) {
-        hint(by_id() ? leader_hint(broker_, topic.topic_id, id) : leader_hint(broker_, {topic.name, id}), into);
+        hint(by_id() ? broker_.locator().leader_hint(topic.topic_id, id) : broker_.locator().leader_hint({topic.name, id}), into);
       }
       return located.error;
     }
@@ -276,13 +285,13 @@ class ProduceCall final : public StagedProduce {
     storage::TransactionRules transaction_rules;
     if (verification_) {
       const ErrorCode error = verification_->check(next_entry_, partition, transaction_rules, into.error_message);
-      if (error == ErrorCode::NOT_LEADER_OR_FOLLOWER) hint(leader_hint(broker_, partition.name()), into);
+      if (error == ErrorCode::NOT_LEADER_OR_FOLLOWER) hint(broker_.locator().leader_hint(partition.name()), into);
       if (error != ErrorCode::NONE) return error;
     }
     if (!acks_are_valid(request_.acks)) return ErrorCode::INVALID_REQUIRED_ACKS;
     if (metadata::is_internal_topic(name) && exchange_.client_id() != kAdminClientId) return ErrorCode::INVALID_TOPIC_EXCEPTION;
     if (ErrorCode error = partition.check_leader(-1); error != ErrorCode::NONE) {
-      if (error == ErrorCode::NOT_LEADER_OR_FOLLOWER) hint(leader_hint(broker_, partition.name()), into);
+      if (error == ErrorCode::NOT_LEADER_OR_FOLLOWER) hint(broker_.locator().leader_hint(partition.name()), into);
       return error;
     }
     storage::LogConfig config = partition.log()->config();
@@ -484,7 +493,7 @@ class ProduceCall final : public StagedProduce {
         break;
       case storage::AppendFault::storage_error:
         if (appended.code == ErrorCode::NOT_LEADER_OR_FOLLOWER) {
-          hint(leader_hint(broker_, partition.name()), into);
+          hint(broker_.locator().leader_hint(partition.name()), into);
         } else if (appended.error && appended.error->code == Errc::no_space) {
           into.error_message = appended.error->message();
         } else if (appended.error) {
@@ -499,7 +508,7 @@ class ProduceCall final : public StagedProduce {
     if (exchange_.version() < kLeaderHintProduceVersion) return;
     into.current_leader.leader_id = leader.leader_id;
     into.current_leader.leader_epoch = leader.leader_epoch;
-    add_node_endpoint(broker_, exchange_.peer(), leader.leader_id, response_.node_endpoints);
+    broker_.locator().add_node_endpoint(exchange_.peer(), leader.leader_id, response_.node_endpoints);
   }
 
   Broker& broker_;

@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "broker/broker_testing.h"
-#include "broker/replication/fetch_session.h"
 #include "broker/replication/delayed_operation.h"
+#include "broker/replication/fetch_session.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/fetch.h"
@@ -118,7 +118,7 @@ TEST_F(FetchTest, AtTheEndWaitsForMaxWait) {
   fill();
   auto waiting = broker_.send<FetchResponse>(fetch(6), kNames);
   EXPECT_FALSE(waiting.done());
-  EXPECT_EQ(broker_->parked_fetches().size(), 1u);
+  EXPECT_EQ(broker_->delayed_operations().size(), 1u);
   broker_.advance({499});
   EXPECT_FALSE(waiting.done());
   broker_.advance({1});
@@ -126,7 +126,7 @@ TEST_F(FetchTest, AtTheEndWaitsForMaxWait) {
   auto answer = waiting.get();
   EXPECT_EQ(answer->responses.at(0).partitions.at(0).records->size(), 0);
   EXPECT_EQ(answer->responses[0].partitions[0].high_watermark, 6);
-  EXPECT_EQ(broker_->parked_fetches().size(), 0u);
+  EXPECT_EQ(broker_->delayed_operations().size(), 0u);
 }
 
 TEST_F(FetchTest, AnswersAtOnceWhenNothingIsToBeWaitedFor) {
@@ -378,9 +378,9 @@ TEST_F(FetchTest, DisconnectedPeersFetchesAreDropped) {
   auto other = broker_.connect();
   auto waiting = broker_.send<FetchResponse>(fetch(0), kNames, other);
   auto mine = broker_.send<FetchResponse>(fetch(0), kNames);
-  EXPECT_EQ(broker_->parked_fetches().size(), 2u);
+  EXPECT_EQ(broker_->delayed_operations().size(), 2u);
   broker_.disconnect(other);
-  EXPECT_EQ(broker_->parked_fetches().size(), 1u);
+  EXPECT_EQ(broker_->delayed_operations().size(), 1u);
   EXPECT_EQ(waiting.outcome().kind, TestOutcome::Kind::closed);
   broker_.produce("t", 0, {"a"});
   EXPECT_EQ(mine.get()->responses.at(0).partitions.at(0).high_watermark, 1);

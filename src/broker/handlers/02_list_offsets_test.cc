@@ -6,8 +6,8 @@
 #include <optional>
 #include <tuple>
 
+#include "broker/api/request_worker.h"
 #include "broker/broker_testing.h"
-#include "broker/handlers/scratch.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/list_offsets.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
@@ -270,10 +270,10 @@ TEST(ListOffsetsSearch, OnlyTheRequestWorkerDecompressesVeryLargeBatches) {
     // The worker passes the search to the pool and then stays busy. Only after that does the test run the pool.
     std::promise<void> is_busy;
     std::optional<std::promise<void>> release(std::in_place);
-    broker->scratch().worker.post(broker.clock(), [released = release->get_future().share()] { released.wait(); });
+    broker->request_worker().post([released = release->get_future().share()] { released.wait(); });
     auto waiting = broker.send<ListOffsetsResponse>(request, 7);
     std::optional<std::promise<void>> release_again(std::in_place);
-    broker->scratch().worker.post(broker.clock(), [&is_busy, released = release_again->get_future().share()] {
+    broker->request_worker().post([&is_busy, released = release_again->get_future().share()] {
       is_busy.set_value();
       released.wait();
     });

@@ -4,16 +4,19 @@
 // As Kafka 4.4.0: an unknown topic that is created on the way is answered with 3 all the same, clients ask again; as soon
 // as one id is given, names are not looked at; a null name below v12, or without an id, fails the whole request.
 #include <algorithm>
+#include <functional>
 #include <set>
 
+#include "broker/api/bounded_response.h"
+#include "broker/api/request_worker.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
+#include "broker/common/advertised_address.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
-#include "broker/handlers/dispatch.h"
-#include "broker/handlers/topic_view.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/replication/topic_view.h"
 #include "broker/role/topic_creator.h"
+#include "broker/security/acl/authorized_operations.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/security/quotas/mutation_quota.h"
 #include "broker/security/security.h"
@@ -99,10 +102,10 @@ class MetadataAnswer {
 
   void brokers() {
     response_.cluster_id = broker_.metadata_source().cluster_id();
-    response_.controller_id = controller_id_for_clients(broker_, *image_);
+    response_.controller_id = controller_id_for_clients(broker_.cluster_role(), *image_, broker_.random());
     for (const NodeId id : broker_.cluster_role().live_brokers(*image_)) {
       const metadata::BrokerRegistration& registration = image_->brokers.at(id);
-      auto address = address_for_client(broker_, exchange_.peer(), registration);
+      auto address = address_for_client(broker_.config(), exchange_.peer(), registration);
       if (!address) continue;
       auto& broker = response_.brokers.emplace_back();
       broker.node_id = id.value;
@@ -193,8 +196,9 @@ class MetadataAnswer {
     topic.topic_id = state.id;
     topic.is_internal = metadata::is_internal_topic(state.name);
     topic.partitions.reserve(state.partitions.size());
+    const TopicView shown{broker_.config().node_id, broker_.partitions(), *image_, exchange_.peer().listener_name};
     for (const auto& [index, partition] : state.partitions) {
-      PartitionView view = view_of(broker_, *image_, state.name, index, partition, exchange_.peer().listener_name);
+      PartitionView view = shown.partition(state.name, index, partition);
       if (view.error == ErrorCode::LISTENER_NOT_FOUND && version_ < kFirstWithListenerError) {
         view.error = ErrorCode::LEADER_NOT_AVAILABLE;
       }
@@ -238,9 +242,9 @@ void handle_metadata(Broker& broker, Exchange exchange) {
   if (!exchange.decode(request)) return;
   MetadataAnswer answer(broker, exchange, request);
   if (!RequestWorker::is_current_thread() && answer.is_large()) {
-    return run_on_worker(broker, std::move(exchange), handle_metadata);
+    return broker.request_worker().post(std::move(exchange), std::bind_front(handle_metadata, std::ref(broker)));
   }
-  respond_within_limit(broker, exchange, answer.make());
+  respond_within_limit(broker.request_limiter(), exchange, answer.make());
 }
 
 }  // namespace cordwood::broker

@@ -3,8 +3,8 @@
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/groups/offsets/offset_commit.h"
+#include "broker/groups/topic_filter.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/topic_filter.h"
 #include "protocol/messages/offset_commit.h"
 
 namespace cordwood::broker {

@@ -1,16 +1,17 @@
 // OffsetFetch (key 9), versions 1-10: v2 null topics ask for all, v7 require_stable, v8 several groups, v9 member epoch,
 // v10 topic ids.
 #include <algorithm>
+#include <functional>
 #include <span>
 
+#include "broker/api/bounded_response.h"
+#include "broker/api/request_worker.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/groups/offsets/offset_fetch.h"
+#include "broker/groups/topic_filter.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
-#include "broker/handlers/dispatch.h"
-#include "broker/handlers/topic_filter.h"
 #include "protocol/messages/offset_fetch.h"
 
 namespace cordwood::broker {
@@ -35,7 +36,7 @@ bool has_too_much_metadata(Broker& broker, const std::string& group_id, const st
   std::size_t offsets = 0;
   for (const Topic& topic : *topics) offsets += topic.partition_indexes.size();
   // The metadata of this many offsets fits into a response, even if each has the longest string of the protocol.
-  const auto offsets_per_slice = static_cast<std::size_t>(max_response_bytes(broker) / INT16_MAX);
+  const auto offsets_per_slice = static_cast<std::size_t>(broker.request_limiter().max_response_bytes() / INT16_MAX);
   if (offsets <= offsets_per_slice) return false;
 
   caller.version = std::max(caller.version, kSeveralGroupsFrom);
@@ -54,7 +55,7 @@ bool has_too_much_metadata(Broker& broker, const std::string& group_id, const st
       for (const auto& fetched : response.groups.front().topics) {
         for (const auto& partition : fetched.partitions) bytes += partition.metadata ? partition.metadata->size() : 0;
       }
-      if (std::cmp_greater(bytes, max_response_bytes(broker))) return true;
+      if (std::cmp_greater(bytes, broker.request_limiter().max_response_bytes())) return true;
     }
   }
   return false;
@@ -67,14 +68,14 @@ void fetch_offsets_of_one_group(Broker& broker, Exchange& exchange, const Offset
         groups::single_group_error(request, caller.version, protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED));
   }
   if (has_too_much_metadata(broker, request.group_id, request.topics, caller)) {
-    return reject_large_response(broker, exchange);
+    return broker.request_limiter().reject_large_response(exchange);
   }
-  respond_within_limit(broker, exchange, broker.groups().fetch(request, caller));
+  respond_within_limit(broker.request_limiter(), exchange, broker.groups().fetch(request, caller));
 }
 
 void fetch_offsets_of_groups(Broker& broker, Exchange& exchange, OffsetFetchRequest request,
                              const groups::Caller& caller) {
-  ResponseBuilder<OffsetFetchResponse> builder(broker, exchange);
+  ResponseBuilder<OffsetFetchResponse> builder(broker.request_limiter(), exchange);
   std::vector<OffsetFetchRequest::Group> asked = std::exchange(request.groups, {});
   for (OffsetFetchRequest::Group& group : asked) {
     OffsetFetchResponse fetched;
@@ -83,7 +84,7 @@ void fetch_offsets_of_groups(Broker& broker, Exchange& exchange, OffsetFetchRequ
       denied.group_id = group.group_id;
       denied.error_code = protocol::ErrorCode::GROUP_AUTHORIZATION_FAILED;
     } else if (has_too_much_metadata(broker, group.group_id, group.topics, caller)) {
-      return reject_large_response(broker, exchange);
+      return broker.request_limiter().reject_large_response(exchange);
     } else {
       request.groups.clear();
       request.groups.push_back(std::move(group));
@@ -101,7 +102,7 @@ void handle_offset_fetch(Broker& broker, Exchange exchange) {
   if (!exchange.decode(request)) return;
   const bool is_listing = asks_for_all_offsets(request, exchange.version());
   if (is_listing && !RequestWorker::is_current_thread()) {
-    return run_on_worker(broker, std::move(exchange), handle_offset_fetch);
+    return broker.request_worker().post(std::move(exchange), std::bind_front(handle_offset_fetch, std::ref(broker)));
   }
   const groups::Caller caller{.version = exchange.version(),
                               .may_use_topic = is_listing ? listed_topics(exchange)

@@ -11,6 +11,7 @@
 
 #include "broker/authorizer.h"
 #include "broker/broker.h"
+#include "broker/common/advertised_address.h"
 #include "broker/coordinator/runtime.h"
 #include "broker/groups/coordinator.h"
 #include "broker/groups/group_shard.h"
@@ -66,28 +67,6 @@ std::optional<NodeId> leader_for_key(Broker& broker, const metadata::Image& imag
   return broker.share_coordinator().shards().leader_of(share_state::Key::parse(key)->to_string(), image);
 }
 
-struct CoordinatorAddress {
-  NodeId node{-1};
-  std::string host;
-  std::int32_t port = -1;
-};
-
-// Absent if the partition has no leader, or the leader is fenced or lacks the listener that the client came in on.
-std::optional<CoordinatorAddress> address_of_coordinator(const Broker& broker, const metadata::Image& image,
-                                                         const protocol::Peer& peer, std::optional<NodeId> leader) {
-  if (!leader) return std::nullopt;
-  if (*leader == broker.config().node_id) {
-    auto [host, port] = broker.advertised_for(peer);
-    return CoordinatorAddress{*leader, std::move(host), port};
-  }
-  const auto registration = image.brokers.find(*leader);
-  if (registration == image.brokers.end() || registration->second.fenced) return std::nullopt;
-  for (const metadata::Endpoint& endpoint : registration->second.endpoints) {
-    if (endpoint.name == peer.listener_name) return CoordinatorAddress{*leader, endpoint.host, endpoint.port};
-  }
-  return std::nullopt;
-}
-
 // Kafka sends the standard text of the code before v4. From v4 on, it does so only for an unknown key type and
 // for a denied share key.
 const char* find_coordinator_message(ErrorCode code, std::int8_t type, std::int16_t version) {
@@ -109,17 +88,14 @@ void respond_with_coordinators(Broker& broker, Exchange& exchange, const protoco
   protocol::FindCoordinatorResponse response;
   auto fill = [&](auto& entry, const std::string& key) {
     ErrorCode error = check_coordinator_key(exchange, request.key_type, key);
-    std::optional<CoordinatorAddress> found;
-    if (error == ErrorCode::NONE) {
-      found = address_of_coordinator(broker, *image, exchange.peer(), leader_for_key(broker, *image, request.key_type, key));
-      if (!found) error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
-    }
+    const auto leader = error == ErrorCode::NONE ? leader_for_key(broker, *image, request.key_type, key) : std::nullopt;
+    const auto address = leader ? live_address(broker.config(), exchange.peer(), *image, *leader) : std::nullopt;
+    if (error == ErrorCode::NONE && !address) error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
     entry.error_code = error;
     entry.error_message = find_coordinator_message(error, request.key_type, exchange.version());
-    CoordinatorAddress address = std::move(found).value_or(CoordinatorAddress());
-    entry.node_id = address.node.value;
-    entry.host = std::move(address.host);
-    entry.port = address.port;
+    entry.node_id = address ? leader->value : -1;
+    entry.host = address ? address->first : "";
+    entry.port = address ? address->second : -1;
   };
   if (exchange.version() < kSeveralKeysFrom) {
     fill(response, request.key);

@@ -1,10 +1,10 @@
 // JoinGroup (key 11), versions 0-9: v1 rebalance timeout, v4 MEMBER_ID_REQUIRED, v5 static members, v7 protocol type in the
 // answer, v9 skip assignment. Waits for the rebalance; the group coordinator has the rules.
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "protocol/messages/join_group.h"
 
 namespace cordwood::broker {
@@ -27,7 +27,7 @@ void handle_join_group(Broker& broker, Exchange exchange) {
     // Null protocol names came with version 7.
     if (waiting->version() < 7 && !response.protocol_name) response.protocol_name = "";
     if (waiting->version() >= 7 && response.protocol_name == "") response.protocol_name.reset();
-    respond_within_limit(broker, *waiting, response);
+    respond_within_limit(broker.request_limiter(), *waiting, response);
   });
 }
 

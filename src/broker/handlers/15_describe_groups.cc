@@ -1,9 +1,9 @@
 // DescribeGroups (key 15), versions 0-6: from v6 a missing group is an error, below it is shown as Dead.
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "protocol/messages/describe_groups.h"
 
 namespace cordwood::broker {
@@ -12,7 +12,7 @@ void handle_describe_groups(Broker& broker, Exchange exchange) {
   protocol::DescribeGroupsRequest request;
   if (!exchange.decode(request)) return;
   const groups::Caller caller{exchange.version(), exchange.client_id(), exchange.peer().remote_host};
-  ResponseBuilder<protocol::DescribeGroupsResponse> builder(broker, exchange);
+  ResponseBuilder<protocol::DescribeGroupsResponse> builder(broker.request_limiter(), exchange);
   protocol::DescribeGroupsRequest single;
   single.include_authorized_operations = request.include_authorized_operations;
   for (const std::string& group_id : request.groups) {

@@ -8,8 +8,8 @@
 
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/forwarding/advertised_apis.h"
 #include "broker/metadata/controller/node_descriptions.h"
+#include "broker/pipeline/forwarding/advertised_apis.h"
 #include "broker/role/batch_search.h"
 #include "broker/role/cluster_role.h"
 #include "broker/telemetry/client_metrics.h"

@@ -4,9 +4,9 @@
 // answered with 7 and nothing is created; a failed entry has counts of -1 and an empty list of configs.
 #include <memory>
 
+#include "broker/admin/detail/controller_submission.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/role/single_node_role.h"
 #include "broker/security/acl/topic_access.h"
@@ -39,7 +39,7 @@ void handle_create_topics(Broker& broker, Exchange exchange) {
   }
   const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [&broker, request, response, waiting, quota](const metadata::Image& image) {
+  submit_to_controller(broker.controller(), [&broker, request, response, waiting, quota](const metadata::Image& image) {
     const metadata::TopicRules rules =
         own_topic_rules(broker.config(), broker.environment(), broker.controller(), partition_gate(quota));
     metadata::CreateTopicsDecision decided = metadata::decide_create_topics(image, request->topics, rules);

@@ -4,9 +4,9 @@
 // file.delete.delay.ms.
 #include <memory>
 
+#include "broker/admin/detail/controller_submission.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/topic_decisions.h"
 #include "broker/security/acl/topic_access.h"
@@ -35,7 +35,7 @@ void handle_delete_topics(Broker& broker, Exchange exchange) {
   }
   const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [targets = std::move(targets), waiting, quota](const metadata::Image& image) {
+  submit_to_controller(broker.controller(), [targets = std::move(targets), waiting, quota](const metadata::Image& image) {
     std::vector<DeletionTarget> allowed = targets;
     const std::vector<DeletedTopic> denied = authorize_topic_deletion(*waiting, image, allowed);
     metadata::DeleteTopicsDecision decided = metadata::decide_delete_topics(image, allowed, partition_gate(quota));

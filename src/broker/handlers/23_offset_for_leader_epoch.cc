@@ -4,7 +4,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/partition_lookup.h"
+#include "broker/replication/partition_locator.h"
 #include "protocol/messages/offset_for_leader_epoch.h"
 
 namespace cordwood::broker {
@@ -19,7 +19,7 @@ ErrorCode look_up(Broker& broker, const Exchange& exchange, bool is_broker, cons
   if (!is_broker && authorise(exchange, Operation::describe, Resource::topic, name.topic) == Verdict::denied) {
     return ErrorCode::TOPIC_AUTHORIZATION_FAILED;
   }
-  Located located = locate(broker, name.topic, name.partition);
+  Located located = broker.locator().locate(name.topic, name.partition);
   if (!located.partition) return located.error;
   if (ErrorCode error = located.partition->check_leader(asked.current_leader_epoch); error != ErrorCode::NONE) return error;
   storage::EpochEndOffset end = located.partition->log()->end_offset_for_epoch(asked.leader_epoch);

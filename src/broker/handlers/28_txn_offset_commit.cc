@@ -7,8 +7,8 @@
 #include "broker/groups/coordinator.h"
 #include "broker/groups/offsets/offset_commit.h"
 #include "broker/groups/offsets/transactional_commit.h"
+#include "broker/groups/topic_filter.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/topic_filter.h"
 #include "protocol/messages/txn_offset_commit.h"
 
 namespace cordwood::broker {

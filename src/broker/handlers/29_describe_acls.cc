@@ -1,9 +1,9 @@
 // DescribeAcls (key 29), versions 1-3: v2 flexible, v3 the user resource.
 #include <optional>
 
+#include "broker/api/bounded_response.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "broker/security/acl/acl_requests.h"
 
 namespace cordwood::broker {
@@ -15,7 +15,7 @@ void handle_describe_acls(Broker& broker, Exchange exchange) {
   if (const std::optional<metadata::Refusal> error = authorize_acl_request(exchange)) {
     return exchange.answer(acl_error_response(request, *error));
   }
-  respond_within_limit(broker, exchange, describe_acls(*broker.image(), request));
+  respond_within_limit(broker.request_limiter(), exchange, describe_acls(*broker.image(), request));
 }
 
 }  // namespace cordwood::broker

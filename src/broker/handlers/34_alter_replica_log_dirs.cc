@@ -11,7 +11,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/partition_lookup.h"
+#include "broker/replication/partition_locator.h"
 #include "broker/replication/repair/replica_healer.h"
 #include "protocol/messages/alter_replica_log_dirs.h"
 
@@ -38,7 +38,7 @@ ErrorCode move(Broker& broker, const std::string& path, const TopicPartition& na
   while (index < directories.size() && !names(broker, path, directories[index].path)) ++index;
   if (index == directories.size()) return ErrorCode::LOG_DIR_NOT_FOUND;
   if (directories[index].offline) return ErrorCode::KAFKA_STORAGE_ERROR;
-  const Located located = locate(broker, name.topic, name.partition);
+  const Located located = broker.locator().locate(name.topic, name.partition);
   if (!located.partition) {
     // Another broker has it.
     if (located.error == ErrorCode::NOT_LEADER_OR_FOLLOWER) return ErrorCode::REPLICA_NOT_AVAILABLE;

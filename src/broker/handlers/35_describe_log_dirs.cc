@@ -10,10 +10,10 @@
 #include <string>
 
 #include "base/io_pool.h"
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "broker/request_meter.h"
 #include "protocol/messages/describe_log_dirs.h"
 
@@ -120,7 +120,7 @@ void handle_describe_log_dirs(Broker& broker, Exchange exchange) {
     const MeteredWork work(waiting->meter());
     DescribeLogDirsResponse response;
     describe(broker, *request, response);
-    respond_within_limit(broker, *waiting, response);
+    respond_within_limit(broker.request_limiter(), *waiting, response);
   });
 }
 

@@ -1,9 +1,9 @@
 // CreatePartitions (key 37), versions 0-3: the count is the new total; assignments, when given, are for the new ones only.
 #include <memory>
 
+#include "broker/admin/detail/controller_submission.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/role/single_node_role.h"
@@ -56,7 +56,7 @@ void handle_create_partitions(Broker& broker, Exchange exchange) {
   auto forbidden = std::make_shared<std::vector<GrownTopic>>(authorize_partition_creation(exchange, *request));
   const std::shared_ptr<MutationQuota> quota = broker.security().quotas().mutation_quota(exchange);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [&broker, request, forbidden, waiting, quota](const metadata::Image& image) {
+  submit_to_controller(broker.controller(), [&broker, request, forbidden, waiting, quota](const metadata::Image& image) {
     const metadata::TopicRules rules =
         own_topic_rules(broker.config(), broker.environment(), broker.controller(), partition_gate(quota));
     metadata::CreatePartitionsDecision decided = metadata::decide_create_partitions(image, request->topics, rules);

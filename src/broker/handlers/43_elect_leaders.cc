@@ -2,11 +2,11 @@
 //
 // The controller elects by itself as soon as there is somebody to elect, and we are the only candidate: whatever is asked for, it is
 // not needed, or there is nobody. Asked for all partitions, those that need none are left out, not their topics.
+#include "broker/admin/error_responses.h"
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
-#include "broker/handlers/forwarding/error_responses.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "protocol/messages/elect_leaders.h"
 
@@ -30,7 +30,7 @@ void handle_elect_leaders(Broker& broker, Exchange exchange) {
     return exchange.answer(error_response(request, {ErrorCode::CLUSTER_AUTHORIZATION_FAILED, std::nullopt}));
   }
   const ElectLeadersResponse response = metadata::elect_each(*broker.image(), request, elect_on_single_node);
-  respond_within_limit(broker, exchange, response);
+  respond_within_limit(broker.request_limiter(), exchange, response);
 }
 
 }  // namespace cordwood::broker

@@ -1,11 +1,11 @@
 // AlterPartitionReassignments (key 45), versions 0-1: v1 whether the number of replicas may change.
 #include <memory>
 
+#include "broker/admin/detail/controller_submission.h"
+#include "broker/admin/error_responses.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
-#include "broker/handlers/forwarding/error_responses.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/reassignment.h"
 #include "protocol/messages/alter_partition_reassignments.h"
@@ -26,7 +26,7 @@ void handle_alter_partition_reassignments(Broker& broker, Exchange exchange) {
     return;
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [&broker, request, waiting](const metadata::Image& image) {
+  submit_to_controller(broker.controller(), [&broker, request, waiting](const metadata::Image& image) {
     auto decided = metadata::decide_reassignment(image, *request, broker.config().node_id);
     metadata::Controller::Decision decision;
     decision.records = std::move(decided.records);

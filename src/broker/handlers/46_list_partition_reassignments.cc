@@ -1,9 +1,9 @@
 // ListPartitionReassignments (key 46), version 0: partitions whose replicas change, among those named or (null) of all topics. What
 // is not there, and what does not change, is left out.
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "protocol/messages/list_partition_reassignments.h"
 
@@ -32,7 +32,7 @@ void handle_list_partition_reassignments(Broker& broker, Exchange exchange) {
     return;
   }
   response = metadata::list_reassignments(*broker.image(), request);
-  respond_within_limit(broker, exchange, response);
+  respond_within_limit(broker.request_limiter(), exchange, response);
 }
 
 }  // namespace cordwood::broker

@@ -2,8 +2,8 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
+#include "broker/groups/topic_filter.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/topic_filter.h"
 #include "protocol/messages/offset_delete.h"
 
 namespace cordwood::broker {

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/io_pool.h"
+#include "broker/admin/detail/controller_submission.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
 #include "broker/security/quotas/quota_decisions.h"
 
 namespace cordwood::broker {
@@ -23,7 +23,7 @@ struct QuotaAlteration {
 };
 
 void submit_quota_alteration(Broker& broker, const std::shared_ptr<QuotaAlteration>& call) {
-  submit_to_controller(broker, [call](const metadata::Image& image) {
+  submit_to_controller(broker.controller(), [call](const metadata::Image& image) {
     QuotaDecision decided = decide_quota_changes(image, call->request, call->known_hosts);
     metadata::Controller::Decision decision;
     decision.records = std::move(decided.records);

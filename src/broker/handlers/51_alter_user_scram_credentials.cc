@@ -2,9 +2,9 @@
 #include <memory>
 #include <utility>
 
+#include "broker/admin/detail/controller_submission.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
 #include "broker/security/scram/scram_credentials.h"
 
 namespace cordwood::broker {
@@ -14,7 +14,7 @@ void handle_alter_user_scram_credentials(Broker& broker, Exchange exchange) {
   if (!exchange.decode(*request)) return;
   if (const auto denial = deny_unless_authorized(exchange, *request)) return exchange.answer(*denial);
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [request, waiting](const metadata::Image& image) {
+  submit_to_controller(broker.controller(), [request, waiting](const metadata::Image& image) {
     ScramAlteration alteration = decide_scram_alteration(image, *request);
     metadata::Controller::Decision decision;
     decision.records = std::move(alteration.records);

@@ -4,11 +4,11 @@
 #include <string>
 #include <utility>
 
+#include "broker/admin/detail/controller_submission.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
 #include "broker/metadata/controller/admin_responses.h"
 #include "broker/metadata/controller/feature_updates.h"
 #include "broker/metadata/features.h"
@@ -37,7 +37,7 @@ void handle_update_features(Broker& broker, Exchange exchange) {
     return exchange.answer(update_features_response(*request, {ErrorCode::CLUSTER_AUTHORIZATION_FAILED, {}}));
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [&broker, request, waiting](const metadata::Image& image) {
+  submit_to_controller(broker.controller(), [&broker, request, waiting](const metadata::Image& image) {
     metadata::FeatureUpdateDecision decided = metadata::decide_feature_updates(broker.config(), image, *request);
     const metadata::FirstUse first_use(broker.environment(), broker.controller().metadata_dir());
     if (const Result<void> noted = first_use.leave_to_user(decided.records); !noted) {

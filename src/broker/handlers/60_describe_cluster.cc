@@ -5,9 +5,11 @@
 
 #include "broker/authorizer.h"
 #include "broker/broker.h"
+#include "broker/common/advertised_address.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/topic_view.h"
 #include "broker/metadata/controller/node_descriptions.h"
+#include "broker/replication/topic_view.h"
+#include "broker/security/acl/authorized_operations.h"
 #include "protocol/messages/describe_cluster.h"
 
 namespace cordwood::broker {
@@ -28,10 +30,10 @@ void handle_describe_cluster(Broker& broker, Exchange exchange) {
   std::shared_ptr<const metadata::Image> image = broker.image();
   DescribeClusterResponse response;
   response.cluster_id = broker.metadata_source().cluster_id();
-  response.controller_id = controller_id_for_clients(broker, *image);
+  response.controller_id = controller_id_for_clients(broker.cluster_role(), *image, broker.random());
   for (const auto& [id, registration] : image->brokers) {
     if (registration.fenced && !request.include_fenced_brokers) continue;
-    const auto address = address_for_client(broker, exchange.peer(), registration);
+    const auto address = address_for_client(broker.config(), exchange.peer(), registration);
     if (!address) continue;
     auto& entry = response.brokers.emplace_back();
     entry.broker_id = id.value;

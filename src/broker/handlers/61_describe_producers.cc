@@ -6,12 +6,12 @@
 #include <vector>
 
 #include "base/io_pool.h"
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
-#include "broker/handlers/partition_lookup.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/replication/partition_locator.h"
 #include "broker/request_meter.h"
 #include "broker/role/cluster_role.h"
 #include "protocol/messages/describe_producers.h"
@@ -53,7 +53,7 @@ std::shared_ptr<Partition> find_described(Broker& broker, const Exchange& exchan
     answer.error_message = "Topic authorization failed.";
     return nullptr;
   }
-  const Located located = locate(broker, topic, PartitionId{answer.partition_index});
+  const Located located = broker.locator().locate(topic, PartitionId{answer.partition_index});
   answer.error_code = located.partition ? check_describable(broker, *located.partition) : located.error;
   if (answer.error_code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION && !broker.image()->topic(topic)) {
     answer.error_message = "This server does not host this topic-partition.";
@@ -102,7 +102,7 @@ void handle_describe_producers(Broker& broker, Exchange exchange) {
       answers_of[partition].push_back(&answer);
     }
   }
-  call->max_producers = static_cast<std::size_t>(max_response_bytes(broker) / kDescribedProducerBytes);
+  call->max_producers = static_cast<std::size_t>(broker.request_limiter().max_response_bytes() / kDescribedProducerBytes);
   std::vector<IoPool::Task> listings;
   for (const auto& partition : partitions) {
     listings.push_back({partition->read_lane(), [call, held = partition, entries = std::move(answers_of[partition])] {
@@ -111,8 +111,8 @@ void handle_describe_producers(Broker& broker, Exchange exchange) {
                         }});
   }
   broker.io_pool().post_all(std::move(listings), [&broker, call] {
-    if (call->producers > call->max_producers) return reject_large_response(broker, call->exchange);
-    respond_within_limit(broker, call->exchange, call->response);
+    if (call->producers > call->max_producers) return broker.request_limiter().reject_large_response(call->exchange);
+    respond_within_limit(broker.request_limiter(), call->exchange, call->response);
   });
 }
 

@@ -2,8 +2,9 @@
 //
 // It removes the registration of a former broker. Kafka also lets its only broker be unregistered, which takes every
 // partition offline until a restart. Cordwood rejects that.
+#include "broker/admin/controller_decision.h"
+#include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/controller_decision.h"
 #include "broker/metadata/controller/cluster/registration.h"
 
 namespace cordwood::broker {
@@ -21,7 +22,8 @@ metadata::cluster::Decided<protocol::UnregisterBrokerResponse> unregister_other_
 }  // namespace
 
 void handle_unregister_broker(Broker& broker, Exchange exchange) {
-  decide_on_controller<protocol::UnregisterBrokerRequest>(broker, std::move(exchange), unregister_other_broker);
+  decide_on_controller<protocol::UnregisterBrokerRequest>(broker.config(), broker.controller(), std::move(exchange),
+                                                          unregister_other_broker);
 }
 
 }  // namespace cordwood::broker

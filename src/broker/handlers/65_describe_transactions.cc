@@ -3,10 +3,10 @@
 #include <string>
 #include <vector>
 
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "broker/transactions/coordinator.h"
 #include "protocol/messages/describe_transactions.h"
 
@@ -46,7 +46,7 @@ std::int64_t hide_unauthorized_topics(const Exchange& exchange, DescribeTransact
 void handle_describe_transactions(Broker& broker, Exchange exchange) {
   protocol::DescribeTransactionsRequest request;
   if (!exchange.decode(request)) return;
-  ResponseBuilder<DescribeTransactionsResponse> builder(broker, exchange);
+  ResponseBuilder<DescribeTransactionsResponse> builder(broker.request_limiter(), exchange);
   for (const std::string& id : request.transactional_ids) {
     DescribeTransactionsResponse single;
     DescribeTransactionsResponse::State& state = single.transaction_states.emplace_back();

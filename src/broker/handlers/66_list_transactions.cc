@@ -13,10 +13,10 @@
 #include <vector>
 
 #include "base/regex/re2j_pattern.h"
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "broker/transactions/coordinator.h"
 #include "protocol/messages/list_transactions.h"
 
@@ -108,7 +108,7 @@ void handle_list_transactions(Broker& broker, Exchange exchange) {
     state.producer_id = view.transaction.producer.id.value;
     state.transaction_state = name_of(view.transaction.state);
   }
-  respond_within_limit(broker, exchange, response);
+  respond_within_limit(broker.request_limiter(), exchange, response);
 }
 
 }  // namespace cordwood::broker

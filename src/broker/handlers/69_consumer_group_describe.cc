@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <string>
 
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/configs/consumer_group_settings.h"
@@ -12,7 +13,6 @@
 #include "broker/groups/coordinator.h"
 #include "broker/groups/group_shard.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "protocol/messages/consumer_group_describe.h"
 
 namespace cordwood::broker {
@@ -76,7 +76,7 @@ void handle_consumer_group_describe(Broker& broker, Exchange exchange) {
   protocol::ConsumerGroupDescribeRequest request;
   if (!exchange.decode(request)) return;
   const auto image = broker.image();
-  ResponseBuilder<protocol::ConsumerGroupDescribeResponse> builder(broker, exchange);
+  ResponseBuilder<protocol::ConsumerGroupDescribeResponse> builder(broker.request_limiter(), exchange);
   protocol::ConsumerGroupDescribeResponse single;
   DescribedGroup& group = single.groups.emplace_back();
   for (const std::string& group_id : request.group_ids) {

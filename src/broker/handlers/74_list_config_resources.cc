@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <array>
 
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "protocol/messages/list_config_resources.h"
 
 namespace cordwood::broker {
@@ -73,7 +73,7 @@ void handle_list_config_resources(Broker& broker, Exchange exchange) {
   for (const ResourceType type : kListedTypes) {
     if (wanted.empty() || std::ranges::count(wanted, static_cast<std::int8_t>(type)) > 0) list_type(*image, type, response);
   }
-  respond_within_limit(broker, exchange, response);
+  respond_within_limit(broker.request_limiter(), exchange, response);
 }
 
 }  // namespace cordwood::broker

@@ -8,9 +8,10 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/topic_view.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/replication/topic_view.h"
+#include "broker/security/acl/authorized_operations.h"
 #include "protocol/messages/describe_topic_partitions.h"
 
 namespace cordwood::broker {
@@ -80,7 +81,8 @@ class Page {
 
   DescribeTopicPartitionsResponse::Partition describe(const std::string& topic, PartitionId index,
                                                       const metadata::PartitionState& state) const {
-    PartitionView view = view_of(broker_, image_, topic, index, state, exchange_.peer().listener_name);
+    const TopicView shown{broker_.config().node_id, broker_.partitions(), image_, exchange_.peer().listener_name};
+    PartitionView view = shown.partition(topic, index, state);
     DescribeTopicPartitionsResponse::Partition partition;
     partition.error_code = view.error;
     partition.partition_index = index.value;

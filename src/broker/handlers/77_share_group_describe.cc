@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/coordinator/runtime.h"
@@ -14,7 +15,6 @@
 #include "broker/groups/share/admission.h"
 #include "broker/groups/share/descriptions.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 #include "protocol/error_text.h"
 #include "protocol/messages/share_group_describe.h"
 
@@ -76,7 +76,7 @@ void handle_share_group_describe(Broker& broker, Exchange exchange) {
   protocol::ShareGroupDescribeRequest request;
   if (!exchange.decode(request)) return;
   const auto image = broker.image();
-  ResponseBuilder<protocol::ShareGroupDescribeResponse> builder(broker, exchange);
+  ResponseBuilder<protocol::ShareGroupDescribeResponse> builder(broker.request_limiter(), exchange);
   protocol::ShareGroupDescribeResponse single;
   groups::share::DescribedGroup& group = single.groups.emplace_back();
   for (const std::string& group_id : request.group_ids) {

@@ -10,11 +10,11 @@
 
 #include "base/metrics/registry.h"
 #include "base/metrics/text_writer.h"
+#include "broker/api/request_worker.h"
 #include "broker/authorizer.h"
 #include "broker/broker_testing.h"
 #include "broker/groups/coordinator.h"
 #include "broker/groups/feature_activation.h"
-#include "broker/handlers/scratch.h"
 #include "broker/handlers/transactional_requests_testing.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication/delayed_operation.h"
@@ -186,7 +186,7 @@ class ShareFetchTest : public ::testing::Test {
   // The request worker does nothing else until the result is destroyed.
   std::unique_ptr<std::promise<void>> occupy_worker() {
     auto released = std::make_unique<std::promise<void>>();
-    broker_->scratch().worker.post(broker_.clock(), [until = released->get_future().share()] { until.wait(); });
+    broker_->request_worker().post([until = released->get_future().share()] { until.wait(); });
     return released;
   }
   // Only the first two of these partitions exist.

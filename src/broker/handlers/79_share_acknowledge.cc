@@ -4,66 +4,31 @@
 #include <utility>
 
 #include "broker/broker.h"
+#include "broker/groups/coordinator.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/large_share_request.h"
-#include "broker/handlers/share_requests.h"
-#include "broker/share_fetch/delayed_request.h"
-#include "broker/share_fetch/manager.h"
-#include "broker/share_fetch/session_cache.h"
-#include "protocol/messages/share_acknowledge.h"
+#include "broker/share_fetch/requests/admission.h"
+#include "broker/share_fetch/requests/serving.h"
 
 namespace cordwood::broker {
 namespace {
 
 using protocol::ErrorCode;
-using protocol::ShareAcknowledgeRequest;
-using protocol::ShareAcknowledgeResponse;
 
-void respond_to_share_acknowledge(Broker& broker, Exchange& exchange, share_fetch::ShareRequest& request) {
-  ShareResponseBuilder<ShareAcknowledgeResponse> builder(broker, exchange,
-                                                         request.session->group()->record_lock_duration());
-  for (share_fetch::PartitionAcknowledgements& entry : request.acknowledgements.partitions) {
-    builder.set_error(entry.key, entry.status.error);
-    builder.entry(entry.key).error_message = std::move(entry.status.message);
-  }
-  exchange.answer(builder.response());
-}
-
-// Returns false if it has rejected the request.
-bool prepare_share_acknowledge(Broker& broker, Exchange& exchange, const ShareAcknowledgeRequest& request,
-                               share_fetch::ShareRequest& work) {
-  const auto reject = [&](ErrorCode error) {
-    reject_share_request<ShareAcknowledgeResponse>(exchange, error);
-    return false;
-  };
-  const ErrorCode error = check_share_member(broker, exchange, request.group_id, request.member_id);
-  if (error != ErrorCode::NONE) return reject(error);
-  if (request.share_session_epoch == share_fetch::kInitialShareEpoch)
-    return reject(ErrorCode::INVALID_SHARE_SESSION_EPOCH);
-
-  auto admission = broker.share_partitions().sessions().admit(
-      {*request.group_id, *request.member_id, request.share_session_epoch, exchange.peer().connection_id, {}, {}},
-      nullptr);
-  if (admission.error != ErrorCode::NONE) return reject(admission.error);
-
-  work.session = std::move(admission.session);
-  work.epoch = request.share_session_epoch;
-  collect_acknowledgements(broker, exchange, request, work.acknowledgements);
-  return true;
+ErrorCode check_share_acknowledge(Broker& broker, const Exchange& exchange,
+                                  const protocol::ShareAcknowledgeRequest& request) {
+  const ErrorCode error =
+      share_fetch::check_share_member(broker.groups().features(), exchange, request.group_id, request.member_id);
+  if (error != ErrorCode::NONE) return error;
+  const bool opens_session = request.share_session_epoch == share_fetch::kInitialShareEpoch;
+  return opens_session ? ErrorCode::INVALID_SHARE_SESSION_EPOCH : ErrorCode::NONE;
 }
 
 }  // namespace
 
 void handle_share_acknowledge(Broker& broker, Exchange exchange) {
-  if (exchange.request_bytes() > kMaxLoopShareRequestBytes) {
-    return handle_large_share_request<ShareAcknowledgeRequest, prepare_share_acknowledge, respond_to_share_acknowledge>(
-        broker, std::move(exchange));
-  }
-  ReusedShareRequest<ShareAcknowledgeRequest> decoded(exchange);
-  ShareAcknowledgeRequest& request = decoded.get();
-  share_fetch::ShareRequest work;
-  if (!exchange.decode(request) || !prepare_share_acknowledge(broker, exchange, request, work)) return;
-  start_share_request(broker, std::move(exchange), std::move(work), respond_to_share_acknowledge);
+  share_fetch::serve_share_acknowledge(
+      broker.share_partitions(), std::move(exchange),
+      [&broker](const Exchange& same, const auto& request) { return check_share_acknowledge(broker, same, request); });
 }
 
 }  // namespace cordwood::broker

@@ -1,9 +1,9 @@
 // RemoveRaftVoter (key 81), version 0, on a single node. A cluster member forwards it.
 //
 // It always fails, because the embedded controller is the only voter.
+#include "broker/admin/cluster_access.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/forwarding/cluster_access.h"
 #include "broker/metadata/controller/cluster/quorum_changes.h"
 
 namespace cordwood::broker {

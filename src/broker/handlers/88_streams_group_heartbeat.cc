@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/coordinator/runtime.h"
@@ -15,8 +16,6 @@
 #include "broker/groups/streams/heartbeat_response.h"
 #include "broker/groups/streams/validation.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
-#include "broker/handlers/scratch.h"
 #include "broker/security/security.h"
 
 namespace cordwood::broker {
@@ -45,11 +44,11 @@ void respond_to_streams_heartbeat(Broker& broker, Exchange& exchange, streams::H
   if (result.incomplete_topology) {
     const DurationMs retry_backoff{std::int64_t{2} * result.response.heartbeat_interval_ms};
     streams::extend_status(result.response, streams::StatusCode::missing_internal_topics,
-                           broker.scratch().streams_topic_creator.create(
+                           broker.groups().streams_topic_creator().create(
                                broker.clock(), broker.cluster_role(), broker.security().quotas(), exchange,
                                result.incomplete_topology->missing_topics, retry_backoff));
   }
-  respond_within_limit(broker, exchange, result.response);
+  respond_within_limit(broker.request_limiter(), exchange, result.response);
 }
 
 void run_streams_heartbeat(Broker& broker, const std::shared_ptr<Exchange>& exchange,

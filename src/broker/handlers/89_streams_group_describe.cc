@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/coordinator/runtime.h"
@@ -17,7 +18,6 @@
 #include "broker/groups/streams/descriptions.h"
 #include "broker/groups/streams/validation.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
 
 namespace cordwood::broker {
 namespace {
@@ -79,7 +79,7 @@ groups::streams::OrRejection<DescribedStreamsGroup> describe_streams_group(Broke
 void handle_streams_group_describe(Broker& broker, Exchange exchange) {
   protocol::StreamsGroupDescribeRequest request;
   if (!exchange.decode(request)) return;
-  ResponseBuilder<protocol::StreamsGroupDescribeResponse> builder(broker, exchange);
+  ResponseBuilder<protocol::StreamsGroupDescribeResponse> builder(broker.request_limiter(), exchange);
   protocol::StreamsGroupDescribeResponse single;
   DescribedStreamsGroup& group = single.groups.emplace_back();
   for (const std::string& group_id : request.group_ids) {

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/api/bounded_response.h"
+#include "broker/api/request_worker.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/groups/coordinator.h"
@@ -15,8 +17,6 @@
 #include "broker/groups/share/async_loop.h"
 #include "broker/groups/share/offset_reader.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/bounded_response.h"
-#include "broker/handlers/scratch.h"
 #include "protocol/error_text.h"
 #include "protocol/messages/describe_share_group_offsets.h"
 
@@ -26,7 +26,10 @@ namespace {
 class ShareOffsetsCall : public std::enable_shared_from_this<ShareOffsetsCall> {
  public:
   ShareOffsetsCall(Broker& broker, Exchange exchange, protocol::DescribeShareGroupOffsetsRequest request)
-      : broker_(broker), exchange_(std::move(exchange)), request_(std::move(request)), builder_(broker, exchange_) {}
+      : broker_(broker),
+        exchange_(std::move(exchange)),
+        request_(std::move(request)),
+        builder_(broker.request_limiter(), exchange_) {}
 
   void run() {
     const auto self = shared_from_this();
@@ -58,7 +61,7 @@ class ShareOffsetsCall : public std::enable_shared_from_this<ShareOffsetsCall> {
       add(std::move(described));
       // This may be the thread of an event loop, which must not work through the remaining groups.
       if (request_.groups.size() == 1) return next();
-      broker_.scratch().worker.post(broker_.clock(), next);
+      broker_.request_worker().post(next);
     };
     groups::share::describe_offsets(broker_.groups().share_admin(), query, std::move(finish));
   }

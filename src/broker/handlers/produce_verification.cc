@@ -9,9 +9,9 @@
 #include "base/io_pool.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
-#include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/produced_batch.h"
 #include "broker/handlers/scratch.h"
+#include "broker/replication/partition_locator.h"
 
 namespace cordwood::broker {
 
@@ -102,8 +102,8 @@ void ProduceVerification::add(const Exchange& exchange, const ProduceScratch& sc
 
   const auto& topic = scratch.request.topic_data[scratch.entries[entry].topic];
   const PartitionId index{topic.partition_data[scratch.entries[entry].partition].index};
-  Located located = exchange.version() >= kProduceByTopicIdVersion ? locate(broker_, topic.topic_id, index)
-                                                                   : locate(broker_, topic.name, index);
+  Located located = exchange.version() >= kProduceByTopicIdVersion ? broker_.locator().locate(topic.topic_id, index)
+                                                                   : broker_.locator().locate(topic.name, index);
   // The batch stays on the list with its error, because the partition may appear before the handler looks for it.
   Batch batch{.entry = entry, .partition = std::move(located.partition), .verification = {located.error}};
   if (batch.partition && authorize_quietly(exchange, Operation::write, Resource::topic,

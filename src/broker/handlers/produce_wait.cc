@@ -6,13 +6,13 @@
 
 #include "base/io_pool.h"
 #include "base/threads/spares.h"
+#include "broker/api/request_worker.h"
 #include "broker/broker.h"
-#include "broker/handlers/partition_lookup.h"
 #include "broker/handlers/produce_merge.h"
 #include "broker/handlers/produced_batch.h"
-#include "broker/handlers/request_worker.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/leader/forgotten_batches.h"
+#include "broker/replication/partition_locator.h"
 
 namespace cordwood::broker {
 
@@ -161,9 +161,9 @@ class DelayedProduce final : public DelayedOperation {
     into.error_code = error;
     pending_.failed = error;
     if (error != ErrorCode::NOT_LEADER_OR_FOLLOWER || exchange_.version() < kLeaderHintProduceVersion) return;
-    const LeaderHint leader = leader_hint(broker_, entry.partition->name());
+    const LeaderHint leader = broker_.locator().leader_hint(entry.partition->name());
     into.current_leader = {leader.leader_id, leader.leader_epoch};
-    add_node_endpoint(broker_, exchange_.peer(), leader.leader_id, pending_.scratch->response.node_endpoints);
+    broker_.locator().add_node_endpoint(exchange_.peer(), leader.leader_id, pending_.scratch->response.node_endpoints);
   }
 
   ProduceResponse::Partition& response_of(const ProduceWait& entry) {

@@ -4,8 +4,6 @@
 #include <string>
 
 #include "base/threads/spares.h"
-#include "broker/api/request_limits.h"
-#include "broker/handlers/fetch_memory.h"
 #include "broker/handlers/rejected_batches.h"
 
 namespace cordwood::broker {
@@ -21,11 +19,8 @@ std::size_t retained_bytes(const std::vector<Topic>& topics, std::string Topic::
 
 }  // namespace
 
-HandlerScratch::HandlerScratch(IoPool& io_pool, const MemoryBudget& memory)
-    : produce_turns(io_pool),
-      rejected_batches(std::make_unique<RejectedBatches>()),
-      fetch_memory(std::make_unique<FetchMemory>(memory)),
-      limit_divisor(limit_divisor_for(memory.total())) {}
+HandlerScratch::HandlerScratch(IoPool& io_pool)
+    : produce_turns(io_pool), rejected_batches(std::make_unique<RejectedBatches>()) {}
 
 HandlerScratch::~HandlerScratch() = default;
 
@@ -56,22 +51,6 @@ void KeepProduceScratch::operator()(ProduceScratch* scratch) const {
                             retained_bytes(owned->request.topic_data, &Asked::name, &Asked::partition_data) +
                             retained_bytes(owned->response.responses, &Answered::name, &Answered::partition_responses);
   Spares<std::unique_ptr<ProduceScratch>>::keep(owned, bytes);
-}
-
-FetchRequestLease take_fetch_request() {
-  std::unique_ptr<protocol::FetchRequest> request = Spares<std::unique_ptr<protocol::FetchRequest>>::take();
-  if (!request) request = std::make_unique<protocol::FetchRequest>();
-  return FetchRequestLease(request.release());
-}
-
-void KeepFetchRequest::operator()(protocol::FetchRequest* request) const {
-  using Asked = protocol::FetchRequest::Topic;
-  using Forgotten = protocol::FetchRequest::ForgottenTopic;
-  std::unique_ptr<protocol::FetchRequest> owned(request);
-  const std::size_t bytes = sizeof(protocol::FetchRequest) + owned->rack_id.capacity() +
-                            retained_bytes(owned->topics, &Asked::topic, &Asked::partitions) +
-                            retained_bytes(owned->forgotten_topics_data, &Forgotten::topic, &Forgotten::partitions);
-  Spares<std::unique_ptr<protocol::FetchRequest>>::keep(owned, bytes);
 }
 
 }  // namespace cordwood::broker

@@ -1,26 +1,17 @@
-// broker/handlers/scratch.h — what the busiest handlers keep from one request to the next: decoded messages and answers,
+// broker/handlers/scratch.h — what the Produce handler keeps from one request to the next: decoded messages and answers,
 // for the capacity of their vectors.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <vector>
 
-#include "broker/groups/streams/topology/internal_topic_creator.h"
 #include "broker/handlers/produce_turn.h"
-#include "broker/handlers/request_worker.h"
-#include "protocol/messages/fetch.h"
 #include "protocol/messages/produce.h"
 #include "record/validation.h"
 
-namespace cordwood {
-class MemoryBudget;
-}
-
 namespace cordwood::broker {
 
-class FetchMemory;
 class RejectedBatches;
 
 struct ProduceScratch {
@@ -52,26 +43,13 @@ using ProduceScratchLease = std::unique_ptr<ProduceScratch, KeepProduceScratch>;
 // The scratch is as an earlier request of this thread left it, or new.
 ProduceScratchLease take_produce_scratch();
 
-// The same for a Fetch request.
-struct KeepFetchRequest {
-  void operator()(protocol::FetchRequest* request) const;
-};
-using FetchRequestLease = std::unique_ptr<protocol::FetchRequest, KeepFetchRequest>;
-FetchRequestLease take_fetch_request();
-
 struct HandlerScratch {
-  HandlerScratch(IoPool& io_pool, const MemoryBudget& memory);
+  explicit HandlerScratch(IoPool& io_pool);
   ~HandlerScratch();
 
   ProduceTurns produce_turns;
   std::unique_ptr<RejectedBatches> rejected_batches;
-  std::unique_ptr<FetchMemory> fetch_memory;
-  // The limits on entries, text and responses are divided by this (request_limits.h).
-  const std::int64_t limit_divisor;
-  groups::streams::InternalTopicCreator streams_topic_creator;
-  RequestWorker worker;
   ByteCount max_whole_batch;  // on an event loop; set at the start
-  std::atomic<std::int64_t> next_rejection_warning_ns = INT64_MIN;  // on the monotonic clock
 };
 
 }  // namespace cordwood::broker

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/text/log_escape.h"
+#include "broker/admin/detail/controller_submission.h"
 #include "broker/broker.h"
-#include "broker/handlers/dispatch.h"
 #include "broker/security/acl/acl_requests.h"
 
 namespace cordwood::broker {
@@ -24,7 +24,7 @@ void handle_acl_change(Broker& broker, Exchange exchange, std::string_view verb,
     return exchange.answer(acl_error_response(*request, *error));
   }
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [&broker, request, waiting, verb, decide](const metadata::Image& image) {
+  submit_to_controller(broker.controller(), [&broker, request, waiting, verb, decide](const metadata::Image& image) {
     auto change = decide(image, *request);
     const std::size_t count = change.records.size();
     metadata::Controller::Decision decision;

@@ -3,13 +3,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 
+#include "broker/api/request_limiter.h"
+#include "broker/api/request_worker.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/dispatch.h"
+#include "broker/handlers/scratch.h"
+#include "broker/pipeline/forwarding/forwarded_apis.h"
 #include "broker/request_meter.h"
+#include "broker/role/cluster_role.h"
 #include "broker/security/authentication/authenticator.h"
 #include "broker/security/security.h"
 #include "protocol/header.h"
@@ -36,6 +41,21 @@ bool passes_authentication(Broker& broker, protocol::Request& request) {
   }
   return authenticator->admit(request,
                               [&broker](Exchange exchange) { handle_api_versions(broker, std::move(exchange)); });
+}
+
+// Applies the limits, and runs the handler on the event loop or the request worker.
+void dispatch(const ApiEntry& api, Broker& broker, Exchange exchange) {
+  using Placement = RequestLimiter::Placement;
+  const Placement placement = broker.request_limiter().admit(api, exchange);
+  if (placement == Placement::rejected) return;
+  // The batches that were staged earlier in this loop iteration must reach the log first.
+  if (api.key != protocol::ProduceRequest::kApiKey || placement == Placement::request_worker) {
+    broker.scratch().produce_turns.run(exchange.loop());
+  }
+  const Handler forward = broker.cluster_role().is_own_controller() ? nullptr : forwarding_handler(api.key);
+  const Handler handler = forward != nullptr ? forward : handler_of(api);
+  if (placement == Placement::event_loop) return handler(broker, std::move(exchange));
+  broker.request_worker().post(std::move(exchange), std::bind_front(handler, std::ref(broker)));
 }
 
 }  // namespace

@@ -2,7 +2,7 @@
 //
 //   1. Admit. On a SASL listener, the Authenticator takes every request until the connection has logged in. handle()
 //      then reads the header, and closes the connection if the API or its version is not served.
-//   2. Limit. dispatch() rejects a request that is too large, and chooses the thread for the others.
+//   2. Limit. The RequestLimiter rejects a request that is too large, and chooses the thread for the others.
 //   3. Authorize and handle. The handler calls authorise() for each resource, because only the handler knows the
 //      resources of a request and the error code for each. The exchange carries the pipeline's Authorizer.
 //   4. Throttle and measure. Every way to end an exchange calls complete(), on whichever thread that happens.

@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "broker/admin/detail/controller_submission.h"
 #include "broker/broker.h"
-#include "broker/handlers/dispatch.h"
 #include "broker/security/security.h"
 #include "broker/security/tokens/delegation_tokens.h"
 #include "broker/security/tokens/token_decisions.h"
@@ -16,7 +16,7 @@ namespace cordwood::broker {
 template <class Response, class Decide>
 void submit_token_decision(Broker& broker, Exchange exchange, const Response& on_failure, const Decide& decide) {
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  submit_to_controller(broker, [&broker, waiting, on_failure, decide](const metadata::Image& image) {
+  submit_to_controller(broker.controller(), [&broker, waiting, on_failure, decide](const metadata::Image& image) {
     const DelegationTokens& tokens = broker.security().tokens();
     TokenDecision<Response> decided =
         decide(TokenContext{tokens.settings(), image, waiting->peer().principal, broker.clock().now(), &tokens.ids()});

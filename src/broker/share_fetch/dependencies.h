@@ -3,9 +3,11 @@
 // Thread safety: everything that it refers to is safe for all threads.
 #pragma once
 
+#include "broker/api/request_worker.h"
 #include "broker/common/service_environment.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/log_failures.h"
+#include "broker/replication/partition_locator.h"
 #include "broker/replication/partition_table.h"
 #include "broker/role/cluster_role.h"
 #include "broker/security/quotas/client_quotas.h"
@@ -21,6 +23,8 @@ struct Dependencies {
   share_state::Coordinator& share_coordinator;
   DelayedOperations& delayed_operations;
   ClientQuotas& quotas;
+  const PartitionLocator& locator;
+  RequestWorker& worker;
 };
 
 }  // namespace cordwood::broker::share_fetch

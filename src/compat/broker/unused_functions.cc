@@ -2,12 +2,17 @@
 #include <string>
 #include <utility>
 
+#include "broker/broker.h"
 #include "broker/configs/topic_config_keys.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/preflight/preflight.h"
 #include "broker/security/quotas/ip_rates.h"
 
 namespace cordwood::broker {
+
+ParkedFetches& Broker::parked_fetches() {
+  return delayed_operations();
+}
 
 IpConnectionRates ip_connection_rates(const metadata::Image& image, const HostResolver& resolve) {
   return IpRateTracker(resolve).update(image).value_or(IpConnectionRates());

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/broker_testing.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/security/quotas/ip_rates.h"
 #include "broker/security/quotas/quota_names.h"
@@ -11,6 +12,11 @@
 
 namespace cordwood::broker::unused_functions_test {
 namespace {
+
+TEST(ParkedFetches, AreTheDelayedOperations) {
+  TestBroker broker;
+  EXPECT_EQ(&broker->parked_fetches(), &broker->delayed_operations());
+}
 
 TEST(IpConnectionRates, ResolvesTheHostNamesOfAnImage) {
   const auto resolve = [](const std::string&) { return std::optional<std::string>("127.0.0.2"); };

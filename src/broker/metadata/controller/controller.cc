@@ -9,7 +9,7 @@
 #include <set>
 
 #include "base/mutex.h"
-#include "broker/lifecycle/worker_executor.h"
+#include "broker/common/worker_executor.h"
 #include "broker/metadata/controller/broker_lifecycle.h"
 #include "broker/metadata/decision_index.h"
 #include "broker/metadata/controller/deferred_start.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/security/node_errors.h"
+#include "broker/common/node_errors.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/fetch_snapshot.h"
 

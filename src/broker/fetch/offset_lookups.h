@@ -1,0 +1,71 @@
+// Looks up the offsets of one ListOffsets request, and sends its response.
+//
+// Lookups that read only memory are done at once. Searches run on the I/O pool, and the last of them responds. A search
+// that meets a very large compressed batch is repeated on the request worker, so that only one such batch at a time is
+// in memory.
+// Thread safety: one thread calls the methods, and none after respond(). Create it with std::make_shared.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "broker/exchange.h"
+#include "broker/fetch/dependencies.h"
+#include "protocol/messages/list_offsets.h"
+
+namespace cordwood::broker {
+
+// Whether a lookup of this timestamp reads the log, and may decompress a batch.
+bool needs_log_search(std::int64_t timestamp);
+
+class OffsetLookups : public std::enable_shared_from_this<OffsetLookups> {
+ public:
+  using Query = protocol::ListOffsetsRequest::Partition;
+  using Entry = protocol::ListOffsetsResponse::Partition;
+
+  OffsetLookups(const FetchDependencies& deps, Exchange exchange, const protocol::ListOffsetsRequest& request)
+      : deps_(deps),
+        exchange_(std::move(exchange)),
+        replica_id_(request.replica_id),
+        isolation_level_(request.isolation_level) {}
+
+  const Exchange& exchange() const { return exchange_; }
+  protocol::ListOffsetsResponse& response() { return response_; }
+
+  // Returns the error code for `into`, an entry of response() that must keep its address. If the lookup needs a search,
+  // it returns NONE, and the search fills in the entry later.
+  protocol::ErrorCode look_up(const TopicPartition& name, const Query& asked, Entry& into);
+  // Runs the searches, and then sends response().
+  void respond();
+
+ private:
+  struct Search {
+    std::shared_ptr<Partition> partition;
+    Query asked;
+    Entry& into;
+    bool needs_worker = false;
+  };
+  using Found = Result<std::optional<storage::FoundRecord>>;
+
+  void search_on_pool(Search& search) const;
+  void search_on_worker(Search& search) const;
+  protocol::ErrorCode found(const Search& search, const Found& record) const;
+  void finish();
+
+  bool sees_log_end() const;
+  protocol::ErrorCode check_role(const Partition& partition, const Query& asked) const;
+  protocol::ErrorCode check_high_watermark(const Partition& partition) const;
+  Offset visible_end(const Partition& partition) const;
+
+  const FetchDependencies& deps_;
+  Exchange exchange_;
+  const std::int32_t replica_id_;
+  const std::int8_t isolation_level_;
+  protocol::ListOffsetsResponse response_;
+  std::vector<Search> searches_;
+};
+
+}  // namespace cordwood::broker

@@ -1,4 +1,0 @@
-// This header has moved.
-#pragma once
-
-#include "broker/common/worker_executor.h"

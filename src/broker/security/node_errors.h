@@ -1,4 +1,0 @@
-// This header has moved.
-#pragma once
-
-#include "broker/common/node_errors.h"
