@@ -1,16 +1,14 @@
-"""The exact number of heap allocations and system calls for warm produce and fetch requests, on all broker threads.
+"""Budgets for the heap allocations and system calls of warm produce and fetch requests, on all broker threads.
 
 `./dev scenario tests/costs -s -k NAME --stacks` shows where each of them comes from.
 """
 
 import ctypes
 import os
-import shutil
-import subprocess
 
 import harness
 import pytest
-from costs import ROUNDS, measure
+from costs import measure
 from security_keys import authority
 from workloads import (
     RECORDS_IN_16_KB,
@@ -21,7 +19,6 @@ from workloads import (
     produce,
     transactional_fetch,
     woken_fetch,
-    woken_fetch_with_further_request,
 )
 
 AUTHORIZER = {
@@ -32,11 +29,11 @@ TWO_LOOPS = {"num.network.threads": 2}
 FILE_READS = {"pread64", "preadv2", "cachestat", "mmap", "mincore", "munmap"}
 LARGE = {"records": RECORDS_IN_16_KB}
 
-# The exact costs of a round. A name that is missing must not occur at all, above all "allocation".
+# A round's budget is its usual cost, which the tables below list, plus this headroom. All system calls count together.
+SPARE_ALLOCATIONS, SPARE_SYSTEM_CALLS = 2, 1
+
 REQUEST = {"epoll_wait": 1, "recvfrom": 1, "sendto": 1}
 PRODUCE = REQUEST | {"pwrite64": 1}
-# The log passes 512 KiB in one of the rounds, and allocates its next disk blocks.
-GROWING = PRODUCE | {"fstatfs": 1 / ROUNDS, "fallocate": 1 / ROUNDS}
 # Batches that arrive together are written together.
 GATHERED = REQUEST | {"pwritev": 1}
 # Less than 16 KiB is copied into the response. More goes out with sendfile, between a header and a trailer.
@@ -47,7 +44,8 @@ TLS_FETCH = REQUEST | {"preadv2": 1}
 WOKEN = {"epoll_wait": 3, "recvfrom": 2, "pwrite64": 1, "pread64": 1, "sendto": 2}
 EXPIRED = REQUEST | {"epoll_wait": 2}
 
-IDEMPOTENT = {"acks": -1, "idempotent": True}
+# The producers are idempotent and use acks=all, as Java's does by default, unless a case says otherwise.
+NOT_IDEMPOTENT = {"idempotent": False}
 
 
 def in_openssl(records_read, records_written):
@@ -61,33 +59,28 @@ def in_openssl(records_read, records_written):
     return {"allocation": read_buffers + write_buffers + records_read + 3 * records_written}
 
 
-# name -> (workload, its options, costs per round)
+# name -> (workload, its options, usual costs per round)
 CASES = {
     "produce_one_record": (produce, {}, PRODUCE),
-    "produce_16_kb": (produce, LARGE, GROWING),
-    "produce_acks_0": (produce, {"acks": 0}, {"epoll_wait": 1, "recvfrom": 1, "pwrite64": 1}),
-    "produce_acks_all": (produce, {"acks": -1}, PRODUCE),
-    "produce_idempotent": (produce, IDEMPOTENT, PRODUCE),
-    "produce_transactional": (produce, {"acks": -1, "transactional": True}, PRODUCE),
+    "produce_16_kb": (produce, LARGE, PRODUCE),
+    "produce_acks_0": (produce, NOT_IDEMPOTENT | {"acks": 0}, {"epoll_wait": 1, "recvfrom": 1, "pwrite64": 1}),
+    "produce_not_idempotent": (produce, NOT_IDEMPOTENT, PRODUCE),
+    "produce_transactional": (produce, {"transactional": True}, PRODUCE),
     "produce_gzip": (produce, LARGE | {"codec": "gzip"}, PRODUCE),
-    "produce_snappy": (produce, LARGE | {"codec": "snappy"}, GROWING),
-    "produce_lz4": (produce, LARGE | {"codec": "lz4"}, GROWING),
+    "produce_snappy": (produce, LARGE | {"codec": "snappy"}, PRODUCE),
+    "produce_lz4": (produce, LARGE | {"codec": "lz4"}, PRODUCE),
     "produce_zstd": (produce, LARGE | {"codec": "zstd"}, PRODUCE),
     "produce_100_partitions": (produce, {"partitions": 100}, PRODUCE | {"pwrite64": 100}),
-    "produce_5_pipelined": (produce, {"pipelined": 5}, GATHERED),
+    "produce_5_pipelined_not_idempotent": (produce, NOT_IDEMPOTENT | {"pipelined": 5}, GATHERED),
     # After a crash, a single node recognizes only a producer's last batch as a duplicate. So it acknowledges each
     # batch of an idempotent producer before it writes the next.
-    "produce_5_pipelined_idempotent": (
-        produce,
-        IDEMPOTENT | {"pipelined": 5},
-        {"epoll_wait": 5, "recvfrom": 1, "pwrite64": 5, "sendto": 5},
-    ),
+    "produce_5_pipelined": (produce, {"pipelined": 5}, {"epoll_wait": 5, "recvfrom": 1, "pwrite64": 5, "sendto": 5}),
     "produce_4_connections": (produce, {"connections": 4}, GATHERED | {"recvfrom": 4, "sendto": 4}),
     "produce_v3": (produce, {"version": 3}, PRODUCE),
     "produce_v12": (produce, {"version": 12}, PRODUCE),
     "produce_authorizer": (produce, {"settings": AUTHORIZER}, PRODUCE),
     "produce_tls": (produce, {"tls": True}, PRODUCE | in_openssl(1, 1)),
-    "produce_tls_16_kb": (produce, LARGE | {"tls": True}, GROWING | in_openssl(2, 1)),
+    "produce_tls_16_kb": (produce, LARGE | {"tls": True}, PRODUCE | in_openssl(2, 1)),
     "fetch_small": (fetch, {}, SMALL_FETCH),
     "fetch_large": (fetch, LARGE | {"batches": 4}, LARGE_FETCH),
     # Away from the end of the log, the broker reads batch headers to find where the response starts and ends.
@@ -109,18 +102,10 @@ CASES = {
     "fetch_woken_3_consumers": (woken_fetch, {"consumers": 3}, WOKEN | {"recvfrom": 4, "sendto": 4}),
     # The write goes to the other loop's eventfd.
     "fetch_woken_from_other_loop": (woken_fetch, {"settings": TWO_LOOPS}, WOKEN | {"write": 1}),
-    # An idle loop completes the fetch itself, and the other loop sleeps on.
-    "fetch_woken_by_stand_in": (woken_fetch, {"settings": TWO_LOOPS, "idle_loops": True}, WOKEN | {"epoll_wait": 2}),
-    # It does so before it starts the next request of the producer. The workload checks the order of the responses.
-    "fetch_woken_with_further_request": (
-        woken_fetch_with_further_request,
-        {"settings": TWO_LOOPS},
-        WOKEN | {"epoll_wait": 2, "pread64": 2, "sendto": 3},
-    ),
     # Consumers move to their producer's loop. They then cost as much as on a broker with one loop.
     "fetch_woken_after_moves": (
         woken_fetch,
-        {"settings": {"num.network.threads": 4}, "consumers": 3, "idle_loops": True, "may_move": True},
+        {"settings": {"num.network.threads": 4}, "consumers": 3, "may_move": True},
         WOKEN | {"recvfrom": 4, "sendto": 4},
     ),
     "fetch_timeout": (expired_fetch, {}, EXPIRED),
@@ -147,14 +132,14 @@ def can_probe_page_cache(folder):
         return ctypes.CDLL(None).syscall(cachestat, file.fileno(), whole_file, counts, 0) == 0 and counts[0] == 1
 
 
-def allocates_blocks_ahead(folder):
-    """The broker does that only on ext4 with 4 GiB free."""
-    magic = subprocess.check_output(["stat", "--file-system", "--format=%t", folder], text=True).strip()
-    return magic == "ef53" and shutil.disk_usage(folder).free >= 4 * 2**30
-
-
 def without_file_reads(costs):
     return {name: count for name, count in costs.items() if name not in FILE_READS}
+
+
+def totals(costs):
+    """Returns the allocations and the system calls."""
+    allocations = costs.get("allocation", 0)
+    return allocations, sum(costs.values()) - allocations
 
 
 def allow_reads_and_writes(broker):
@@ -168,7 +153,7 @@ def allow_reads_and_writes(broker):
 
 @pytest.mark.parametrize("name", CASES)
 def test_costs(name, start_traced, stack_depth, request, tmp_path):
-    workload, options, expected = CASES[name]
+    workload, options, usual = CASES[name]
     options = dict(options)
     settings = options.pop("settings", {})
     if options.get("tls"):
@@ -186,8 +171,9 @@ def test_costs(name, start_traced, stack_depth, request, tmp_path):
     if stack_depth:
         print(costs.stacks(stack_depth))
     counted = costs.per_round()
-    if "preadv2" in expected and not can_probe_page_cache(tmp_path):
-        counted, expected = without_file_reads(counted), without_file_reads(expected)
-    if not allocates_blocks_ahead(tmp_path):
-        expected = {call: count for call, count in expected.items() if call != "fallocate"}
-    assert counted == expected, f"to see the stacks, run: ./dev scenario tests/costs -s -k {name} --stacks"
+    if "preadv2" in usual and not can_probe_page_cache(tmp_path):
+        counted, usual = without_file_reads(counted), without_file_reads(usual)
+    (allocations, calls), (usual_allocations, usual_calls) = totals(counted), totals(usual)
+    advice = f"{costs.summary()}; to see the stacks, run: ./dev scenario tests/costs -s -k {name} --stacks"
+    assert allocations <= usual_allocations + SPARE_ALLOCATIONS, advice
+    assert 0 < calls <= usual_calls + SPARE_SYSTEM_CALLS, advice

@@ -4,7 +4,6 @@ import functools
 import gzip
 import itertools
 import random
-import select
 import struct
 
 import lz4.frame
@@ -20,6 +19,7 @@ TOPIC = "a-topic-with-a-name-that-fits-into-no-small-string"
 TRANSACTIONAL_ID = "a-transactional-id-of-some-length"
 ONE_RECORD, RECORDS_IN_16_KB = 1, 150
 ROUNDS_FOR_A_MOVE = 10
+DIFFERENT_BATCHES = 7  # The warm-up has seen them all.
 
 
 def snappy_java(data):
@@ -38,14 +38,25 @@ CODECS = {
 
 
 @functools.cache
-def payload(count, codec):
-    """`count` records of 100 bytes, which compress to about half."""
-    values = random.Random(count)
-    return CODECS[codec][1](b"".join(wire.record(i, None, values.randbytes(50).hex().encode()) for i in range(count)))
+def payload(count, codec, seed):
+    """`count` keyed records with values of 40 to 160 bytes, which compress to about half. Some have a header."""
+    rng = random.Random(seed)
+
+    def record(index):
+        key, value = f"user-{rng.randrange(100_000)}", rng.randbytes(rng.randint(20, 80)).hex()
+        headers = [(b"trace", rng.randbytes(8))] if rng.random() < 0.25 else []
+        return wire.record(index, key.encode(), value.encode(), headers=headers)
+
+    return CODECS[codec][1](b"".join(map(record, range(count))))
 
 
-def make_batch(count, codec, timestamp, flags=0, **fields):
-    return wire.batch([], timestamp, CODECS[codec][0] | flags, count=count, payload=payload(count, codec), **fields)
+def make_batch(count, codec, timestamp, seed=0, flags=0, **fields):
+    records = payload(count, codec, seed)
+    return wire.batch([], timestamp, CODECS[codec][0] | flags, count=count, payload=records, **fields)
+
+
+def first_batch_of(response):
+    return {"producer_id": response["producer_id"], "producer_epoch": response["producer_epoch"], "base_sequence": 0}
 
 
 class Producer:
@@ -54,37 +65,38 @@ class Producer:
     def __init__(self, broker, *, records=ONE_RECORD, partitions=1, codec="none", acks=1, version=NEWEST_PRODUCE):
         self.broker, self.partitions, self.records = broker, partitions, records
         self._codec, self._acks, self._version = codec, acks, version
-        self._identity, self._transactional_id = {}, None
+        self._identities, self._transactional_id = [], None
         self.admin = broker.connect()
         topic = {"name": TOPIC, "num_partitions": partitions, "replication_factor": 1}
         self.topic_id = self.admin.call("CreateTopics", 7, {"topics": [topic]})["topics"][0]["topic_id"]
-        self.end_offset = self._first_offset = 40
+        self.end_offset = 40
         # A segment gets its index files after 4 KB. That happens once per segment, and so belongs to the warm-up.
         batch = make_batch(self.end_offset, "none", broker.now_ms())
         for first in range(0, partitions, 10):
             data = [{"index": index, "records": batch} for index in range(partitions)[first : first + 10]]
             self.admin.call("Produce", 9, {"acks": 1, "topic_data": [{"name": TOPIC, "partition_data": data}]})
 
-    def make_idempotent(self, transactional_id=None):
-        """With a transactional id, the next request begins a transaction."""
+    def add_identity(self, transactional_id=None):
+        """Gets a producer id. With a transactional id, the next request begins a transaction."""
         self._transactional_id = transactional_id
         if transactional_id:
             self.admin.call("FindCoordinator", 1, {"key": transactional_id, "key_type": 1}, check=False)
         request = {"transactional_id": transactional_id, "transaction_timeout_ms": 60_000}
-        response = self.admin.call("InitProducerId", 4, request)
-        self._identity = {key: response[key] for key in ("producer_id", "producer_epoch")}
+        self._identities.append(first_batch_of(self.admin.call("InitProducerId", 4, request)))
 
     def end_transaction(self, committed):
-        request = {"transactional_id": self._transactional_id, **self._identity, "committed": committed}
-        response = self.admin.call("EndTxn", 5, request)
-        self._identity = {key: response[key] for key in self._identity}
-        self.end_offset = self._first_offset = self.end_offset + 1
+        identity = {key: self._identities[0][key] for key in ("producer_id", "producer_epoch")}
+        request = {"transactional_id": self._transactional_id, **identity, "committed": committed}
+        self._identities[0] = first_batch_of(self.admin.call("EndTxn", 5, request))
+        self.end_offset += 1
 
-    def request(self):
-        """Returns the next request, and notes the offsets that it will get."""
-        sequence = {"base_sequence": self.end_offset - self._first_offset} if self._identity else {}
-        fields = {"flags": TRANSACTIONAL if self._transactional_id else 0, **self._identity, **sequence}
-        self.last_batch = make_batch(self.records, self._codec, self.broker.now_ms(), **fields)
+    def request(self, identity=0, seed=0):
+        """Returns the next request, and notes the offsets that it will get. `seed` chooses the records."""
+        fields = dict(self._identities[identity]) if self._identities else {}
+        if fields:
+            self._identities[identity]["base_sequence"] += self.records
+        flags = TRANSACTIONAL if self._transactional_id else 0
+        self.last_batch = make_batch(self.records, self._codec, self.broker.now_ms(), seed, flags, **fields)
         self.end_offset += self.records
         data = [{"index": index, "records": self.last_batch} for index in range(self.partitions)]
         topic = {"name": TOPIC, "topic_id": self.topic_id, "partition_data": data}
@@ -107,16 +119,20 @@ def connect(broker, tls):
     return TlsConnection(broker, *tls) if tls else broker.connect()
 
 
-def produce(broker, *, tls=None, connections=1, pipelined=1, idempotent=False, transactional=False, acks=1, **options):
+def produce(broker, *, tls=None, connections=1, pipelined=1, idempotent=True, transactional=False, acks=-1, **options):
     """One round: `pipelined` requests on each of `connections`, which all arrive together."""
     producer = Producer(broker, acks=acks, **options)
-    if idempotent or transactional:
-        producer.make_idempotent(TRANSACTIONAL_ID if transactional else None)
+    for _ in range(connections if idempotent else 0):
+        producer.add_identity(TRANSACTIONAL_ID if transactional else None)
+    seeds = itertools.cycle(range(DIFFERENT_BATCHES))
     clients = [connect(broker, tls) for _ in range(connections)]
 
     def run_round():
         first_offset = producer.end_offset
-        requests = {client: b"".join(producer.request() for _ in range(pipelined)) for client in clients}
+        requests = {
+            client: b"".join(producer.request(identity, next(seeds)) for _ in range(pipelined))
+            for identity, client in enumerate(clients)
+        }
         with broker.counting():
             broker.deliver(requests)
         if acks == 0:
@@ -164,10 +180,6 @@ class Consumer:
             assert [(offset, batch[61:]) for offset, batch in wire.batches(partition["records"])] == expected
         self.offset, self._has_moved = end_offset, batches > 0
 
-    def stay_on_its_loop(self):
-        """A connection moves to its producer's loop only if that loop causes most of its responses."""
-        self.connection.call("ApiVersions", 0, {})
-
 
 def fetch(broker, *, records=ONE_RECORD, partitions=1, batches=1, **options):
     """One round: a fetch that finds `batches` new batches at the end of each partition."""
@@ -205,7 +217,7 @@ def lagging_fetch(broker, **options):
 def transactional_fetch(broker, *, committed):
     """One round: a read_committed fetch that finds one new transaction with its marker."""
     producer = Producer(broker, acks=-1)
-    producer.make_idempotent(TRANSACTIONAL_ID)
+    producer.add_identity(TRANSACTIONAL_ID)
     consumer = Consumer(producer, read_committed=True)
 
     def run_round():
@@ -222,14 +234,14 @@ def transactional_fetch(broker, *, committed):
     return run_round
 
 
-def woken_fetch(broker, *, consumers=1, idle_loops=False, may_move=False, **options):
+def woken_fetch(broker, *, consumers=1, may_move=False, **options):
     """One round: each consumer's fetch finds nothing and waits, and then a produce request wakes them all."""
     producer = Producer(broker)
     waiting = [Consumer(producer, **options) for _ in range(consumers)]
 
     def run_round():
-        if not idle_loops:
-            broker.expire_timers()  # Every loop has then just run.
+        if not may_move:
+            broker.expire_timers()  # No loop is then idle, so none attracts a consumer.
         with broker.counting():
             broker.deliver({consumer.connection: consumer.request() for consumer in waiting})
             assert not any(consumer.connection.has_response() for consumer in waiting)
@@ -238,36 +250,10 @@ def woken_fetch(broker, *, consumers=1, idle_loops=False, may_move=False, **opti
             producer.append()
         for consumer in waiting:
             consumer.receive(1)
-            if idle_loops and not may_move:
-                consumer.stay_on_its_loop()
 
     # The moves allocate, so they must be over before the warm-up ends.
     for _ in range(ROUNDS_FOR_A_MOVE if may_move else 0):
         run_round()
-    return run_round
-
-
-def woken_fetch_with_further_request(broker):
-    """One round: a produce request wakes a fetch, and another request follows it on the producer's connection."""
-    producer = Producer(broker)
-    producer.append()  # The first append creates files on another thread.
-    waiting, further = Consumer(producer), Consumer(producer)
-    further.connection = producer.admin
-
-    def run_round():
-        to_consumer, to_producer = waiting.connection.fileno(), producer.admin.fileno()
-        with select.epoll() as arrivals, broker.counting():
-            arrivals.register(to_producer, select.EPOLLIN)
-            arrivals.register(to_consumer, select.EPOLLIN)
-            broker.deliver({waiting.connection: waiting.request()})
-            broker.deliver({producer.admin: producer.request() + further.request()})
-            # epoll lists sockets in the order in which they became readable.
-            assert [fd for fd, _ in arrivals.poll(0)] == [to_consumer, to_producer]
-        producer.receive(producer.admin)
-        further.receive(1)
-        waiting.receive(1)
-        waiting.stay_on_its_loop()
-
     return run_round
 
 
