@@ -50,8 +50,6 @@ UPWARD_INCLUDES = {
 
 # The files in broker/handlers/, apart from tests.
 HANDLER_FILE = re.compile(r"\d\d_\w+\.cc|api_table\.(h|cc)")
-# The machinery of Produce, which belongs in broker/produce/. Do not add to this list.
-PRODUCE_LEFTOVERS = ("produce_", "produced_batch.", "rejected_batches.", "scratch.")
 
 # The files that may use is_cluster_member. Other code asks ClusterRole for the difference that matters to it.
 KNOW_THE_ROLE = (
@@ -75,9 +73,6 @@ KNOW_THE_ROLE = (
     "broker/groups/share/state_tracker.cc",
     "broker/transactions/transaction_rules.",
     "broker/transactions/transaction_shard.cc",
-    # These belong with PRODUCE_LEFTOVERS.
-    "broker/handlers/00_produce.cc",
-    "broker/handlers/produce_wait.cc",
 )
 
 INCLUDE = re.compile(r'^#include "([^"]+)"', re.MULTILINE)
@@ -150,7 +145,7 @@ def machinery_among_handlers(sources: dict[str, str]) -> list[str]:
     return [
         f"src/{folder}{name} is not a handler; move it to the folder of its subject"
         for name in names
-        if not HANDLER_FILE.fullmatch(name) and not name.startswith(PRODUCE_LEFTOVERS)
+        if not HANDLER_FILE.fullmatch(name)
     ]
 
 

@@ -17,13 +17,13 @@
 #include "broker/configs/topic_configs.h"
 #include "broker/fetch/service.h"
 #include "broker/groups/coordinator.h"
-#include "broker/handlers/scratch.h"
 #include "broker/lifecycle/failure_monitor.h"
 #include "broker/lifecycle/memory_settings.h"
 #include "broker/lifecycle/single_node.h"
 #include "broker/lifecycle/start_settings.h"
 #include "broker/pipeline/request_pipeline.h"
 #include "broker/preflight/preflight.h"
+#include "broker/produce/context.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/fetch_session.h"
 #include "broker/replication/local_marker_channel.h"
@@ -150,9 +150,6 @@ void Broker::create_services() {
   fetch_sessions_ = std::make_unique<FetchSessionCache>(
       static_cast<std::size_t>(std::max(0, config_.max_incremental_fetch_session_cache_slots)), random(), clock());
   fetch_sessions_->limit_memory({memory().sessions().value / 8 * 3});
-  scratch_ = std::make_unique<HandlerScratch>(*io_pool_);
-  scratch_->max_whole_batch = max_whole_batch_on_loop(
-      memory().total(), config_.num_network_threads > 0 ? config_.num_network_threads : available_cpus());
   request_limiter_ = std::make_unique<RequestLimiter>(env);
   delayed_operations_ = std::make_unique<DelayedOperations>();
   fetches_ = std::make_unique<FetchService>(FetchDependencies{env, role, *locator_, *log_failures_, *delayed_operations_,
@@ -172,6 +169,10 @@ void Broker::create_services() {
       std::bind_front(&groups::Coordinator::complete_transaction, groups_.get()));
   transactions_ =
       std::make_shared<transactions::Coordinator>(env, role, *partitions_, *flusher_, *marker_channel_, *producer_ids_);
+  const int loops = config_.num_network_threads > 0 ? config_.num_network_threads : available_cpus();
+  produce_context_ =
+      std::make_unique<ProduceContext>(env, role, *locator_, *log_failures_, *flusher_, *delayed_operations_, *transactions_,
+                                       *request_worker_, max_whole_batch_on_loop(memory().total(), loops));
 }
 
 bool Broker::verifies_transactions() const { return transactions_->is_enabled(); }
@@ -235,13 +236,6 @@ Result<void> Broker::shut_down() {
 void Broker::handle(protocol::Request request) { pipeline_->handle(*this, std::move(request)); }
 
 std::uint64_t Broker::requests_of(std::int16_t api_key) const { return pipeline_->received(api_key); }
-
-bool Broker::joins(const protocol::Peer& peer, BytesView frame) {
-  if (frame.size() < 2 || load_be<std::int16_t>(frame, 0) != protocol::ProduceRequest::kApiKey) return false;
-  return may_be_joined(peer);
-}
-
-bool Broker::may_be_joined(const protocol::Peer& peer) { return scratch_->produce_turns.is_last_staged(peer); }
 
 void Broker::disconnected(const protocol::Peer& peer) {
   delayed_operations_->disconnect(peer.connection_id);

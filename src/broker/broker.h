@@ -81,6 +81,7 @@ class Throttle;
 class TopicCreator;
 class WorkerExecutor;
 struct HandlerScratch;
+struct ProduceContext;
 struct ServiceEnvironment;
 using ParkedFetches = DelayedOperations;  // an older name
 
@@ -126,11 +127,6 @@ class Broker {
 
   // On the connection's loop. Never blocks; answers now or later through the request's responder.
   void handle(protocol::Request request);
-  // On the connection's loop, while requests of it wait for their answers: whether the one in `frame` may be handled now, to be
-  // written together with them. They are answered in their order if the connection sees to it.
-  bool joins(const protocol::Peer& peer, BytesView frame);
-  // On the connection's loop: whether joins() would be true for a Produce request.
-  bool may_be_joined(const protocol::Peer& peer);
   // On the connection's loop: what its requests waited for is let go.
   void disconnected(const protocol::Peer& peer);
 
@@ -163,6 +159,7 @@ class Broker {
   PartitionFlusher& flusher() { return *flusher_; }
   TopicCreator& topic_creator() { return *topic_creator_; }
   const PartitionLocator& locator() const { return *locator_; }
+  ProduceContext& produce_context() { return *produce_context_; }
   FetchService& fetches() { return *fetches_; }
   RequestLimiter& request_limiter() { return *request_limiter_; }
   RequestWorker& request_worker() { return *request_worker_; }
@@ -198,9 +195,6 @@ class Broker {
   ProducerIdAllocator& producer_ids() { return *producer_ids_; }
   storage::LogMover& log_mover() { return *log_mover_; }
   DelayedOperations& delayed_operations() { return *delayed_operations_; }
-  // For released programs (compat/).
-  ParkedFetches& parked_fetches();
-  HandlerScratch& scratch() { return *scratch_; }
   // One thread for the upkeep of the logs: flushes after a roll, checkpoints, retention. A slow disk delays all of it,
   // so no request or timer should wait for this thread.
   Executor& background() { return *background_; }
@@ -228,6 +222,12 @@ class Broker {
   std::uint64_t requests_of(std::int16_t api_key) const;
   // Everything in it is served at /metrics.
   metrics::Registry& metrics_registry() { return *metrics_registry_; }
+
+  // For released programs (compat/). joins() and may_be_joined() are always false.
+  ParkedFetches& parked_fetches();
+  HandlerScratch& scratch();
+  bool joins(const protocol::Peer& peer, BytesView frame);
+  bool may_be_joined(const protocol::Peer& peer);
 
  private:
   friend class Role;
@@ -273,7 +273,7 @@ class Broker {
   std::unique_ptr<ProducerIdAllocator> producer_ids_;
   std::unique_ptr<RequestLimiter> request_limiter_;
   std::unique_ptr<FetchService> fetches_;
-  std::unique_ptr<HandlerScratch> scratch_;
+  std::unique_ptr<ProduceContext> produce_context_;
   std::unique_ptr<DelayedOperations> delayed_operations_;  // destroyed before the parts that they refer to
   std::shared_ptr<share_state::Coordinator> share_coordinator_;
   std::shared_ptr<share_fetch::Manager> share_partitions_;

@@ -79,7 +79,8 @@ class Exchange {
   Executor& loop() const { return *request_.peer->loop; }
   MonotonicNs received() const { return request_.received; }
   MutableBytesView body() { return request_.frame->bytes().subspan(body_at_); }
-  BytesView frame() const { return request_.frame->bytes(); }  // the header and the body
+  // The header and the body. Empty after release_frame().
+  BytesView frame() const { return request_.frame ? BytesView(request_.frame->bytes()) : BytesView(); }
   bool pending() const { return request_.responder.pending(); }
   ByteCount request_bytes() const { return request_.frame ? ByteCount{std::ssize(request_.frame->bytes())} : released_bytes_; }
   // Frees the frame of a request that only waits for its response. body() must not be called afterwards.
@@ -103,12 +104,6 @@ class Exchange {
   // Makes a Fetch count in the metrics of its kind too. Call it once.
   void set_fetch_kind(FetchKind kind);
   std::optional<FetchKind> fetch_kind() const { return fetch_kind_; }
-
-  // For a handler that handles several requests as one; see protocol::ResponseChannel. read_ahead() is empty if each
-  // request has to be throttled. After merge(), the exchange must end with answer_merged() or close().
-  BytesView read_ahead();
-  std::unique_ptr<protocol::Frame> merge(std::size_t count, std::size_t size);
-  std::size_t request_count() const { return request_count_; }
 
   // Reads the body into `into`. False when it is malformed: the connection has then been closed and the handler ends.
   // Bytes left over are ignored, as Kafka does.
@@ -149,8 +144,6 @@ class Exchange {
     exchange_detail::encode_message(message, encoder, version);
     return encoder.take();
   }
-  // `responses` holds the responses to this request and to the merged ones, each with its size in front.
-  void answer_merged(protocol::Payload responses, const protocol::ErrorCounts& errors);
   void answer_nothing();
   void close(std::string why);
   // Closes the connection in place of a response, as for a failed Produce with acks=0. The error codes in `unsent` are
@@ -161,6 +154,12 @@ class Exchange {
     count_errors(unsent, version_, errors);
     close_with_errors(std::move(why), errors);
   }
+
+  // For released programs (compat/). read_ahead() is always empty, so there is nothing to merge.
+  BytesView read_ahead();
+  std::unique_ptr<protocol::Frame> merge(std::size_t count, std::size_t size);
+  std::size_t request_count() const;
+  void answer_merged(protocol::Payload responses, const protocol::ErrorCounts& errors);
 
  private:
   template <class Message>
@@ -178,7 +177,6 @@ class Exchange {
   std::int32_t correlation_id_;
   Reused<std::string, Exchange> client_id_;
   std::size_t body_at_;
-  std::size_t request_count_ = 1;  // including the merged ones
   Admission admission_;
   ByteCount released_bytes_;
   DurationMs min_pause_{0};

@@ -334,16 +334,4 @@ ValidatedBatch validate_produce(MutableBytesView records, const ValidationRules&
   return first.kind == NextBatch::Kind::corrupt ? refuse(fault, corrupt_batch_message(records)) : refuse(fault);
 }
 
-std::optional<TimestampMs> check_uncompressed_produce(BytesView records, const ValidationRules& rules) {
-  const NextBatch first = next_batch(records);
-  if (first.size != records.size() || check_envelope(records, first, rules) != ProduceFault::none) return std::nullopt;
-  const BatchView view(records);
-  const BatchHeader header = view.header();
-  if (header.codec_bits() != 0 || !header_is_acceptable(header)) return std::nullopt;
-  if (rules.target_compression && rules.target_compression->codec != Codec::none) return std::nullopt;
-  const std::optional<TimestampMs> max_timestamp = validation_detail::skim_records(header, view.payload(), rules);
-  if (!max_timestamp) return std::nullopt;
-  return stored_max_timestamp(*max_timestamp, rules);
-}
-
 }  // namespace cordwood::record

@@ -100,7 +100,8 @@ struct ValidatedBatch {
 // rewritten in place (timestamp type, max timestamp, CRC) when the rules demand it.
 ValidatedBatch validate_produce(MutableBytesView records, const ValidationRules& rules);
 
-// A cheaper form for the usual case, which changes no byte. A result means that `records` is exactly one uncompressed
+// For released programs (compat/).
+// A form that changes no byte. A result means that `records` is exactly one uncompressed
 // batch that validate_produce() would accept in place. The caller completes that by passing the result and
 // `rules.timestamp_type` to set_max_timestamp(). No result means only that validate_produce() has to decide.
 std::optional<TimestampMs> check_uncompressed_produce(BytesView records, const ValidationRules& rules);

@@ -23,14 +23,14 @@ class Throttle {
   // Whether a request that arrives now should get a RequestMeter (request_meter.h).
   virtual bool needs_meter() const { return false; }
 
-  // Whether a request that arrives now may skip record(). The broker can then handle several requests as one.
-  virtual bool is_idle() const { return false; }
-
   // Is called once for each completed request, just before its response is sent. Returns the pause, or zero.
   //
   // As in Kafka (KIP-219), the response is not delayed. It carries the pause in throttle_time_ms, if its version has
   // that field, and the broker reads nothing from the connection until the pause is over.
   virtual DurationMs record(const Exchange& request, const RequestUsage& usage) = 0;
+
+  // For released programs (compat/). Nothing calls it.
+  virtual bool is_idle() const { return false; }
 };
 
 }  // namespace cordwood::broker

@@ -140,8 +140,6 @@ TEST_F(BusyWorkerTest, ARejectionDoesNotWaitForTheWorker) {
 TEST_F(BusyWorkerTest, AProduceThatMovesToTheWorkerKeepsItsPlaceInTheOrder) {
   auto earlier = produce({batch(10), batch(10)});
   auto large = produce({batch(10), batch(kMaxLoopCodecBytes)});
-  const ByteVector produce_frame(2);
-  EXPECT_FALSE(broker_->joins(*broker_.connection()->peer, produce_frame)) << "the next request would overtake it";
   EXPECT_TRUE(earlier.done());
   EXPECT_FALSE(large.done());
   release();

@@ -8,26 +8,9 @@
 
 namespace cordwood::broker {
 
-BytesView Exchange::read_ahead() {
-  const BytesView following = request_.responder.read_ahead();
-  if (following.empty() || meter_ || min_pause_.value > 0) return {};
-  return admission_.pipeline == nullptr || admission_.pipeline->allows_merging() ? following : BytesView();
-}
-
-std::unique_ptr<protocol::Frame> Exchange::merge(std::size_t count, std::size_t size) {
-  request_count_ += count;
-  if (admission_.pipeline != nullptr) admission_.pipeline->admit_merged(*this, count);
-  return request_.responder.merge(count, size);
-}
-
 void Exchange::set_fetch_kind(FetchKind kind) {
   fetch_kind_ = kind;
   if (admission_.pipeline != nullptr) admission_.pipeline->count_fetch(kind);
-}
-
-void Exchange::answer_merged(protocol::Payload responses, const protocol::ErrorCounts& errors) {
-  complete(Ending::response, errors, ByteCount{responses.size()});
-  request_.responder.send(std::move(responses));
 }
 
 void Exchange::answer_nothing() {

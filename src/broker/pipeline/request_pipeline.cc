@@ -11,8 +11,8 @@
 #include "broker/api/request_worker.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
-#include "broker/handlers/scratch.h"
 #include "broker/pipeline/forwarding/forwarded_apis.h"
+#include "broker/produce/context.h"
 #include "broker/request_meter.h"
 #include "broker/role/cluster_role.h"
 #include "broker/security/authentication/authenticator.h"
@@ -48,9 +48,9 @@ void dispatch(const ApiEntry& api, Broker& broker, Exchange exchange) {
   using Placement = RequestLimiter::Placement;
   const Placement placement = broker.request_limiter().admit(api, exchange);
   if (placement == Placement::rejected) return;
-  // The batches that were staged earlier in this loop iteration must reach the log first.
+  // The batches that were gathered earlier in this loop iteration must reach the log first.
   if (api.key != protocol::ProduceRequest::kApiKey || placement == Placement::request_worker) {
-    broker.scratch().produce_turns.run(exchange.loop());
+    broker.produce_context().gatherer.append_now(exchange.loop());
   }
   const Handler forward = broker.cluster_role().is_own_controller() ? nullptr : forwarding_handler(api.key);
   const Handler handler = forward != nullptr ? forward : handler_of(api);
@@ -92,26 +92,20 @@ void RequestPipeline::close_unserved(protocol::Request& request, UnservedReason 
   request.responder.close(std::move(why));
 }
 
-void RequestPipeline::admit_merged(const Exchange& exchange, std::size_t count) {
-  metrics_.record_received(exchange.admission().api_index, count);
-}
-
 DurationMs RequestPipeline::complete(const Exchange& exchange, Exchange::Ending ending,
                                      const protocol::ErrorCounts& errors, ByteCount response_bytes) {
   const std::size_t api = exchange.admission().api_index;
   const MonotonicNs now = clock_.monotonic();
   DurationMs pause = exchange.min_pause();
-  if (throttle_ && exchange.request_count() == 1) {
-    pause = std::max(pause, throttle_->record(exchange, {exchange.request_bytes(), response_bytes, now}));
-  }
+  if (throttle_) pause = std::max(pause, throttle_->record(exchange, {exchange.request_bytes(), response_bytes, now}));
   pause.value = std::clamp<std::int64_t>(pause.value, 0, INT32_MAX);
-  metrics_.record_completed(api, now - exchange.received(), errors, exchange.request_count());
+  metrics_.record_completed(api, now - exchange.received(), errors);
   if (const std::optional<FetchKind> kind = exchange.fetch_kind()) {
     const DurationMs applied_pause = ending == Exchange::Ending::closed ? DurationMs{0} : pause;
     metrics_.record_fetch_completed(*kind, now - exchange.received(), applied_pause);
   }
   if (ending == Exchange::Ending::closed) {
-    for (std::size_t i = 0; i < exchange.request_count(); ++i) metrics_.record_closed(api);
+    metrics_.record_closed(api);
     return DurationMs{0};
   }
   if (pause.value > 0) metrics_.record_throttled(api, pause);

@@ -37,9 +37,6 @@ class RequestPipeline {
   // Runs stages 1 to 3. Must be called on the event loop of the connection.
   void handle(Broker& broker, protocol::Request request);
 
-  // Whether a handler may merge further requests into its exchange. They skip stages 1 and 2, and are not throttled.
-  bool allows_merging() const { return !throttle_ || throttle_->is_idle(); }
-  void admit_merged(const Exchange& exchange, std::size_t count);
   void count_fetch(FetchKind kind) { metrics_.record_fetch_received(kind); }
 
   // Runs stage 4 for an exchange that is about to end. Returns how long its connection must pause, which is at most
@@ -49,6 +46,10 @@ class RequestPipeline {
 
   // Returns the number of admitted requests of an API, which is 0 if the API is not served.
   std::uint64_t received(std::int16_t api_key) const;
+
+  // For released programs (compat/).
+  bool allows_merging() const;
+  void admit_merged(const Exchange& exchange, std::size_t count);
 
  private:
   void close_unserved(protocol::Request& request, UnservedReason reason, std::string why);

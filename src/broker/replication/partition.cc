@@ -326,28 +326,7 @@ Partition::Appended Partition::append(MutableBytesView batch, storage::AppendOri
   return appended;
 }
 
-std::vector<Partition::Appended> Partition::append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin) {
-  return append_all(batches, origin, {});
-}
-
-std::vector<Partition::Appended> Partition::append_all(std::span<const MutableBytesView> batches,
-                                                       storage::AppendOrigin origin,
-                                                       std::span<const storage::TransactionRules> rules) {
-  write_queued();
-  std::shared_lock lock(append_mu_);
-  const Offset old_high_watermark = log_->high_watermark();
-  std::vector<Appended> all = append_all_locked(batches, origin, rules);
-  lock.unlock();
-  if (std::ranges::any_of(all, added_records)) wake_after_write(true, old_high_watermark);
-  return all;
-}
-
-bool Partition::append_may_wait(ByteCount size) const { return unwritten_ > 0 || log_->append_may_wait(size); }
-
-std::optional<std::vector<Partition::Appended>> Partition::try_append_all(std::span<const MutableBytesView> batches,
-                                                                          storage::AppendOrigin origin) {
-  return try_append_all(batches, origin, {});
-}
+bool Partition::append_may_wait(ByteCount size) const { return has_queued_appends() || log_->append_may_wait(size); }
 
 std::optional<std::vector<Partition::Appended>> Partition::try_append_all(
     std::span<const MutableBytesView> batches, storage::AppendOrigin origin,
@@ -374,15 +353,9 @@ std::optional<std::vector<Partition::Appended>> Partition::try_append_all(
   return all;
 }
 
-void Partition::queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin, AppendsDone done) {
-  queue_appends(std::move(batches), origin, {}, std::move(done));
-}
-
 void Partition::queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin,
                               std::vector<storage::TransactionRules> rules, AppendsDone done) {
-  MutexLock lock(queue_mu_);
-  queue_.push_back({std::move(batches), origin, std::move(rules), std::move(done), {}});
-  ++unwritten_;
+  queue_.push({std::move(batches), origin, std::move(rules), std::move(done)});
 }
 
 Partition::Verification Partition::begin_verification(const storage::TransactionalWrite& write) {
@@ -394,7 +367,7 @@ Partition::Verification Partition::begin_verification(const storage::Transaction
 
 std::optional<Partition::Verification> Partition::try_begin_verification(const storage::TransactionalWrite& write) {
   std::shared_lock lock(append_mu_, std::try_to_lock);
-  if (!lock || unwritten_ > 0) return std::nullopt;
+  if (!lock || has_queued_appends()) return std::nullopt;
   if (!leads()) return Verification{why_not_leader()};
   const std::optional<storage::VerificationStart> start = log_->try_begin_verification(write);
   if (!start) return std::nullopt;
@@ -409,20 +382,14 @@ bool Partition::has_enough_replicas(std::int32_t min_insync_replicas) const {
 }
 
 void Partition::write_queued() {
-  if (unwritten_ == 0) return;
+  if (!has_queued_appends()) return;
   const Offset old_high_watermark = log_->high_watermark();
-  std::vector<QueuedAppends> queued;
-  {
-    std::unique_lock append_lock(append_mu_);
-    {
-      MutexLock queue_lock(queue_mu_);
-      queued.swap(queue_);
-    }
-    for (QueuedAppends& entry : queued) entry.results = append_all_locked(entry.batches, entry.origin, entry.rules);
-    unwritten_ -= queued.size();
-  }
-  wake_after_write(!queued.empty(), old_high_watermark);
-  for (QueuedAppends& entry : queued) entry.done(std::move(entry.results));
+  std::unique_lock lock(append_mu_);
+  std::vector<Queue::Entry> written = queue_.write_all(
+      [this](const Queue::Entry& entry) { return append_all_locked(entry.batches, entry.origin, entry.rules); });
+  lock.unlock();
+  wake_after_write(!written.empty(), old_high_watermark);
+  for (Queue::Entry& entry : written) entry.done(std::move(entry.results));
 }
 
 void Partition::count_appended(std::int64_t records, std::size_t bytes) {

@@ -3,7 +3,7 @@
 // A leader with followers keeps their positions and the ISR in a ReplicaTracker (leader/replica_tracker.h).
 // Threads: safe for all. Lock order: this, then its log.
 // Appends share a lock that a change of role takes alone, so no append runs while leadership is lost. Lookups of the
-// role use another lock, which is never held across I/O. apply(), append(), append_all(), begin_verification(),
+// role use another lock, which is never held across I/O. apply(), append(), begin_verification(),
 // write_queued(), change_as_follower(), publish_high_watermark(), on_flushed() and retire() may wait for the disk; an
 // event loop may call everything else.
 #pragma once
@@ -22,6 +22,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "broker/metadata/image.h"
+#include "broker/replication/detail/append_queue.h"
 #include "broker/replication/leader/replica_status.h"
 #include "broker/replication/partition_waiters.h"
 #include "protocol/error_code.h"
@@ -74,35 +75,30 @@ class Partition {
   // A client's records are refused while the disk is nearly full: KAFKA_STORAGE_ERROR, with an error of no_space.
   Appended append(MutableBytesView batch, storage::AppendOrigin origin,
                   storage::DueFlush due_flush = storage::DueFlush::by_append);
-  // The same for several batches, one after the other, as with DueFlush::by_caller; in as few writes as can be, and the high
-  // watermark moves once.
-  std::vector<Appended> append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin);
-  // append_all() for an event loop. Returns nullopt, and appends nothing, if append_may_wait() is true or the role is
-  // changing. The caller then uses queue_appends().
-  std::optional<std::vector<Appended>> try_append_all(std::span<const MutableBytesView> batches,
-                                                      storage::AppendOrigin origin);
-  // Whether an append of `size` bytes may wait for the disk, by itself or after queued appends. This is only a hint.
-  bool append_may_wait(ByteCount size) const;
-
-  // Reserves a place in the log: no later append overtakes these batches, which must stay valid until `done` is called.
-  // The caller must then have write_queued() called on a thread that may wait. `done` gets the results of append_all(),
-  // on the thread that wrote the batches and without a lock.
-  using AppendsDone = std::function<void(std::vector<Appended>)>;
-  void queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin, AppendsDone done);
-
-  // The same four ways to append, for transactional batches and markers. A list of rules has one entry for each batch;
-  // an empty list stands for the defaults. try_append_all() also returns nullopt for a marker that may wait for the disk.
-  // With a `required_epoch`, the append fails with NOT_LEADER_OR_FOLLOWER in any other leader epoch.
+  // The same for a transactional batch or a marker. With a `required_epoch`, the append fails with
+  // NOT_LEADER_OR_FOLLOWER in any other leader epoch.
   Appended append(MutableBytesView batch, storage::AppendOrigin origin, const storage::TransactionRules& rules,
                   storage::DueFlush due_flush, std::optional<LeaderEpoch> required_epoch = {});
-  std::vector<Appended> append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin,
-                                   std::span<const storage::TransactionRules> rules);
+
+  // For an event loop. Appends the batches in as few writes as it can, as with DueFlush::by_caller. `rules` has one entry
+  // for each batch, or is empty for the defaults. Returns nullopt, and appends nothing, if that may wait for the disk or
+  // the role is changing. The caller then uses queue_appends().
   std::optional<std::vector<Appended>> try_append_all(std::span<const MutableBytesView> batches,
                                                       storage::AppendOrigin origin,
                                                       std::span<const storage::TransactionRules> rules,
                                                       std::optional<LeaderEpoch> required_epoch = {});
+  // Whether an append of `size` bytes may wait for the disk, by itself or after queued appends. This is only a hint.
+  bool append_may_wait(ByteCount size) const;
+
+  // Reserves a place in the log: no later append overtakes these batches, which must stay valid until `done` is called.
+  // The caller must then have write_queued() called on a thread that may wait. `done` gets the results, on the thread
+  // that wrote the batches and without a lock.
+  using AppendsDone = std::function<void(std::vector<Appended>)>;
   void queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin,
                      std::vector<storage::TransactionRules> rules, AppendsDone done);
+  bool has_queued_appends() const { return queue_.has_unwritten(); }
+  // Returns when everything that was queued before the call has been written, by this thread or by another.
+  void write_queued();
 
   // The first step of a transactional write (KIP-890). With an error, reject the write. With a guard, ask the
   // transaction coordinator and then append with that guard in the rules. With neither, the transaction is open already.
@@ -135,9 +131,6 @@ class Partition {
   void publish_high_watermark();
   // For an event loop. Returns false, and does nothing, if it might wait. Call publish_high_watermark() on write_lane().
   bool try_publish_high_watermark();
-
-  // Returns when everything that was queued before the call has been written, by this thread or by another.
-  void write_queued();
 
   // The partition's lanes in the I/O pool. There are two so that appends do not wait for cold reads.
   const void* read_lane() const { return log_.get(); }
@@ -200,6 +193,14 @@ class Partition {
   // Its log directory failed: answers KAFKA_STORAGE_ERROR from now on, wakes all.
   void lose_log();
 
+  // For released programs (compat/). append_all() is try_append_all() for a thread that may wait.
+  std::vector<Appended> append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin);
+  std::vector<Appended> append_all(std::span<const MutableBytesView> batches, storage::AppendOrigin origin,
+                                   std::span<const storage::TransactionRules> rules);
+  std::optional<std::vector<Appended>> try_append_all(std::span<const MutableBytesView> batches,
+                                                      storage::AppendOrigin origin);
+  void queue_appends(std::vector<MutableBytesView> batches, storage::AppendOrigin origin, AppendsDone done);
+
  private:
   const TopicPartition name_;
   const Uuid topic_id_;
@@ -222,7 +223,7 @@ class Partition {
                                           std::span<const storage::TransactionRules> rules);
 
   // Held across I/O. Appends share it. A change of role and write_queued() take it alone, which keeps event loops away
-  // from the log's own lock. It is taken before role_mu_ and queue_mu_.
+  // from the log's own lock. It is taken before role_mu_ and the lock of queue_.
   std::shared_mutex append_mu_;
   // Changing role_ or applied_ needs both locks; reading them needs either.
   mutable std::shared_mutex role_mu_;
@@ -246,16 +247,8 @@ class Partition {
   std::unique_ptr<ReplicaTracker> replicas_ GUARDED_BY(replicas_mu_);  // null unless role_.has_followers
   std::atomic<std::size_t> isr_size_ = 0;  // committed; the tracker may know it before the metadata does
 
-  struct QueuedAppends {
-    std::vector<MutableBytesView> batches;
-    storage::AppendOrigin origin;
-    std::vector<storage::TransactionRules> rules;
-    AppendsDone done;
-    std::vector<Appended> results;
-  };
-  Mutex queue_mu_;
-  std::vector<QueuedAppends> queue_ GUARDED_BY(queue_mu_);
-  std::atomic<std::size_t> unwritten_ = 0;  // entries that are in queue_ or being written
+  using Queue = partition_detail::AppendQueue<Appended>;
+  Queue queue_;
   // Of all running try_append_all() calls, so that two event loops do not both count on the last free bytes of a segment.
   std::atomic<std::int64_t> bytes_in_flight_ = 0;
 

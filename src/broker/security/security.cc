@@ -29,7 +29,6 @@ class ThrottlePair final : public Throttle {
       : first_(std::move(first)), second_(std::move(second)) {}
 
   bool needs_meter() const override { return first_->needs_meter() || second_->needs_meter(); }
-  bool is_idle() const override { return first_->is_idle() && second_->is_idle(); }
   DurationMs record(const Exchange& request, const RequestUsage& usage) override {
     const DurationMs pause = first_->record(request, usage);
     return std::max(pause, second_->record(request, usage));

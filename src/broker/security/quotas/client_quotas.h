@@ -50,7 +50,7 @@ class ClientQuotas final : public Throttle {
   void apply(const metadata::ImageDelta& delta);
 
   bool needs_meter() const override { return has_quotas_.load(std::memory_order_relaxed); }
-  bool is_idle() const override { return !needs_meter(); }
+  bool is_idle() const override { return !needs_meter(); }  // For released programs (compat/).
   DurationMs record(const Exchange& request, const RequestUsage& usage) override;
 
   // Charges the bytes of a Produce request that has just arrived. Returns the pause that must follow its response.

@@ -26,6 +26,11 @@ inline std::optional<record::BatchHeader> peek_batch_header(BytesView records) {
   return header;
 }
 
+inline bool is_transactional_batch(BytesView records) {
+  const std::optional<record::BatchHeader> header = peek_batch_header(records);
+  return header && header->is_transactional();
+}
+
 // Kafka checks a request's records twice: their outer form before it turns to the partition, and their content in the
 // log. This is the first check.
 inline bool has_one_whole_batch(BytesView records) {

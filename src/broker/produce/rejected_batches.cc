@@ -1,4 +1,4 @@
-#include "broker/handlers/rejected_batches.h"
+#include "broker/produce/rejected_batches.h"
 
 #include <algorithm>
 #include <cstddef>

@@ -6,7 +6,7 @@
 #include "broker/replication/delayed_operation.h"
 #include "protocol/messages/incremental_alter_configs.h"
 
-namespace cordwood::broker::produce_verification_test {
+namespace cordwood::broker::transaction_check_test {
 namespace {
 
 using namespace transactional_testing;
@@ -142,14 +142,11 @@ TEST_F(TransactionalProduce, WithoutVerificationOnlyVersion12AsksTheCoordinator)
   EXPECT_EQ(produce(stranger, 0, kOldProduce).error_code, ErrorCode::NONE);
 }
 
-TEST_F(TransactionalProduce, NoRequestOfTheConnectionOvertakesOneThatWaitsForItsVerification) {
-  const ByteVector produce_frame(8);
+TEST_F(TransactionalProduce, ARequestThatWaitsForItsVerificationKeepsItsPlaceInTheOrder) {
   auto plain = hand_in({{kSecond, batch({}, -1)}}, {}, kNewProduce);
-  EXPECT_TRUE(broker_->joins(*broker_.connection()->peer, produce_frame));
   queue_plain_batch();
   auto waiting = hand_in({{kFirst, batch(producer_, 0)}, {kSecond, batch(producer_, 0)}}, producer_, kNewProduce);
   EXPECT_EQ(broker_->delayed_operations().size(), 1u);
-  EXPECT_FALSE(broker_->joins(*broker_.connection()->peer, produce_frame));
   EXPECT_EQ(plain.get()->responses.at(0).partition_responses.at(0).base_offset, 0);
   const auto response = waiting.get();
   for (const auto& result : response->responses.at(0).partition_responses) EXPECT_EQ(result.base_offset, 1);
@@ -175,4 +172,4 @@ TEST_F(TransactionalProduce, ARequestOfTheWorkerIsVerifiedToo) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::produce_verification_test
+}  // namespace cordwood::broker::transaction_check_test

@@ -1,5 +1,5 @@
 // Produces of one turn of a loop: written together, answered as if each had come alone.
-#include "broker/handlers/produce_turn.h"
+#include "broker/produce/append_gatherer.h"
 
 #include <gtest/gtest.h>
 
@@ -12,7 +12,7 @@
 #include "record/batch.h"
 #include "record/builder.h"
 
-namespace cordwood::broker::produce_turn_test {
+namespace cordwood::broker::append_gatherer_test {
 namespace {
 
 using protocol::ErrorCode;
@@ -26,9 +26,9 @@ using Answered = ProduceResponse::Partition;
 
 constexpr std::int16_t kVersion = 12;
 
-class ProduceTurnTest : public ::testing::Test {
+class AppendGathererTest : public ::testing::Test {
  protected:
-  ProduceTurnTest() {
+  AppendGathererTest() {
     broker_.create_topic("t", 2);
     broker_.produce("t", 0, {"first"});
     broker_.produce("t", 1, {"first"});
@@ -81,7 +81,7 @@ class ProduceTurnTest : public ::testing::Test {
   TestBroker broker_;
 };
 
-TEST_F(ProduceTurnTest, AreWrittenTogetherWhenTheTurnEnds) {
+TEST_F(AppendGathererTest, AreWrittenTogetherWhenTheTurnEnds) {
   broker_.faults().arm({.counted = io::FileCall::write});
   std::vector<Waiting<ProduceResponse>> waiting;
   for (int i = 0; i < 5; ++i) {
@@ -103,7 +103,7 @@ TEST_F(ProduceTurnTest, AreWrittenTogetherWhenTheTurnEnds) {
   EXPECT_EQ(broker_->partitions().find("t", PartitionId{0})->log()->high_watermark().value, 9);
 }
 
-TEST_F(ProduceTurnTest, WhatWasInflatedIsWrittenAtOnce) {
+TEST_F(AppendGathererTest, WhatWasInflatedIsWrittenAtOnce) {
   broker_.create_topic("plain", 3, {{"compression.type", "uncompressed"}});
   const auto plain_end = [&](std::int32_t partition) {
     return broker_->partitions().find("plain", PartitionId{partition})->log()->log_end_offset().value;
@@ -138,7 +138,7 @@ TEST_F(ProduceTurnTest, WhatWasInflatedIsWrittenAtOnce) {
   EXPECT_EQ(plain_end(2), 1);
 }
 
-TEST_F(ProduceTurnTest, EachRequestIsAnsweredWithItsOwnPartitions) {
+TEST_F(AppendGathererTest, EachRequestIsAnsweredWithItsOwnPartitions) {
   broker_.faults().arm({.counted = io::FileCall::write});
   std::vector<Waiting<ProduceResponse>> waiting;
   for (int i = 0; i < 4; ++i) waiting.push_back(send({batch(1 + i), batch(2)}));
@@ -154,7 +154,7 @@ TEST_F(ProduceTurnTest, EachRequestIsAnsweredWithItsOwnPartitions) {
   EXPECT_EQ(broker_.faults().calls(), 2);
 }
 
-TEST_F(ProduceTurnTest, WhoAsksBehindAProduceFindsIt) {
+TEST_F(AppendGathererTest, WhoAsksBehindAProduceFindsIt) {
   auto produced = send({batch()});
   auto fetched = broker_.send<FetchResponse>(fetch_from(1, 0), kVersion, broker_.connect());
   EXPECT_EQ(log_end(), 2);
@@ -171,7 +171,7 @@ TEST_F(ProduceTurnTest, WhoAsksBehindAProduceFindsIt) {
   EXPECT_EQ(first_of(second).base_offset, 2);
 }
 
-TEST_F(ProduceTurnTest, AWaitingFetchIsAnsweredWithAllOfTheTurn) {
+TEST_F(AppendGathererTest, AWaitingFetchIsAnsweredWithAllOfTheTurn) {
   auto fetched = broker_.send<FetchResponse>(fetch_from(1, 10'000), kVersion, broker_.connect());
   EXPECT_FALSE(fetched.done());
   std::vector<Waiting<ProduceResponse>> waiting;
@@ -182,7 +182,7 @@ TEST_F(ProduceTurnTest, AWaitingFetchIsAnsweredWithAllOfTheTurn) {
   EXPECT_EQ(partition.records->bytes.size(), 3 * batch().size());
 }
 
-TEST_F(ProduceTurnTest, AFailingWriteFailsAllThatItWasFor) {
+TEST_F(AppendGathererTest, AFailingWriteFailsAllThatItWasFor) {
   std::vector<Waiting<ProduceResponse>> waiting;
   for (int i = 0; i < 3; ++i) waiting.push_back(send({batch()}));
   broker_.faults().arm({.counted = io::FileCall::write, .fail_at = 1, .sys_errno = ENOSPC});
@@ -196,7 +196,7 @@ TEST_F(ProduceTurnTest, AFailingWriteFailsAllThatItWasFor) {
   EXPECT_EQ(first_of(later).base_offset, 1);
 }
 
-TEST_F(ProduceTurnTest, OfOneProducerFareAsOneAfterTheOther) {
+TEST_F(AppendGathererTest, OfOneProducerFareAsOneAfterTheOther) {
   auto connection = broker_.connect();
   std::vector<Waiting<ProduceResponse>> waiting;
   for (const std::int32_t sequence : {0, 2, 4, 2, 9, 6}) waiting.push_back(send({batch(2, 5, sequence)}, -1, 0, connection));
@@ -209,7 +209,7 @@ TEST_F(ProduceTurnTest, OfOneProducerFareAsOneAfterTheOther) {
   EXPECT_EQ(log_end(), 9);
 }
 
-TEST_F(ProduceTurnTest, WithoutAcknowledgementIsWrittenAtOnceWithWhatCameBefore) {
+TEST_F(AppendGathererTest, WithoutAcknowledgementIsWrittenAtOnceWithWhatCameBefore) {
   auto acknowledged = send({batch()});
   EXPECT_EQ(log_end(), 1);
   auto not_acknowledged = send({batch()}, 0);
@@ -218,8 +218,8 @@ TEST_F(ProduceTurnTest, WithoutAcknowledgementIsWrittenAtOnceWithWhatCameBefore)
   EXPECT_EQ(not_acknowledged.outcome().kind, TestOutcome::Kind::nothing);
 }
 
-TEST_F(ProduceTurnTest, MuchIsWrittenBeforeTheTurnEnds) {
-  const ByteVector large = batch(1, ProduceTurns::kMaxStagedBytes * 6 / 10);
+TEST_F(AppendGathererTest, MuchIsWrittenBeforeTheTurnEnds) {
+  const ByteVector large = batch(1, AppendGatherer::kMaxHeldBytes * 6 / 10);
   auto first = send({large});
   EXPECT_EQ(log_end(), 1);
   auto second = send({large});
@@ -231,7 +231,7 @@ TEST_F(ProduceTurnTest, MuchIsWrittenBeforeTheTurnEnds) {
   EXPECT_EQ(first_of(third).base_offset, 3);
 }
 
-TEST_F(ProduceTurnTest, AConnectionThatGoesBeforeTheWriteChangesNothing) {
+TEST_F(AppendGathererTest, AConnectionThatGoesBeforeTheWriteChangesNothing) {
   auto going = broker_.connect();
   auto gone = send({batch()}, 1, 0, going);
   auto stays = send({batch()});
@@ -240,39 +240,13 @@ TEST_F(ProduceTurnTest, AConnectionThatGoesBeforeTheWriteChangesNothing) {
   EXPECT_EQ(log_end(), 3);
 }
 
-TEST_F(ProduceTurnTest, ABrokerThatEndsDropsWhatWasNotWritten) {
+TEST_F(AppendGathererTest, ABrokerThatEndsDropsWhatWasNotWritten) {
   auto waiting = send({batch()});
   broker_.crash();
   EXPECT_EQ(waiting.outcome().kind, TestOutcome::Kind::closed);
 }
 
-TEST_F(ProduceTurnTest, OnlyAProduceJoinsAStagedProduceOfItsConnection) {
-  ByteVector produce_frame(8);
-  store_be<std::int16_t>(MutableBytesView(produce_frame), 0, ProduceRequest::kApiKey);
-  ByteVector fetch_frame(8);
-  store_be<std::int16_t>(MutableBytesView(fetch_frame), 0, FetchRequest::kApiKey);
-  auto connection = broker_.connect();
-  auto other = broker_.connect();
-  EXPECT_FALSE(broker_->joins(*connection->peer, produce_frame));
-  auto waiting = send({batch()}, 1, 0, connection);
-  EXPECT_TRUE(broker_->joins(*connection->peer, produce_frame));
-  EXPECT_FALSE(broker_->joins(*connection->peer, fetch_frame));
-  EXPECT_FALSE(broker_->joins(*connection->peer, BytesView(produce_frame).first(1)));
-  EXPECT_FALSE(broker_->joins(*other->peer, produce_frame));
-  EXPECT_EQ(first_of(waiting).base_offset, 1);
-  EXPECT_FALSE(broker_->joins(*connection->peer, produce_frame));
-}
-
-TEST_F(ProduceTurnTest, AnIdempotentProducerHasOneUnacknowledgedBatchInTheLogAtMost) {
-  ByteVector produce_frame(8);
-  store_be<std::int16_t>(MutableBytesView(produce_frame), 0, ProduceRequest::kApiKey);
-  auto connection = broker_.connect();
-  auto waiting = send({batch(), batch(1, 5, 0)}, -1, 0, connection);
-  EXPECT_FALSE(broker_->joins(*connection->peer, produce_frame));
-  EXPECT_EQ(first_of(waiting).base_offset, 1);
-}
-
-TEST_F(ProduceTurnTest, WhereAFlushIsDueAllOfTheTurnWaitForIt) {
+TEST_F(AppendGathererTest, WhereAFlushIsDueAllOfTheTurnWaitForIt) {
   broker_.create_topic("flushed", 1, {{"flush.messages", "1"}});
   auto partition = broker_->partitions().find("flushed", PartitionId{0});
   std::vector<Waiting<ProduceResponse>> waiting;
@@ -293,4 +267,4 @@ TEST_F(ProduceTurnTest, WhereAFlushIsDueAllOfTheTurnWaitForIt) {
 }
 
 }  // namespace
-}  // namespace cordwood::broker::produce_turn_test
+}  // namespace cordwood::broker::append_gatherer_test
