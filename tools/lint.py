@@ -76,6 +76,14 @@ BANNED = [
     (r"#include <iostream>", ("tests/", "bench/"), "fmt, and the Logger that is passed in"),
     (r"\breinterpret_cast<(const )?\w+(Header|Entry|Record)\b", (), "ByteReader: structs are never cast onto bytes"),
     (r"\bco_(await|return|yield)\b", (), "callbacks: g++ 12.2 miscompiles coroutines"),
+    # full_signal.cc talks to a Unix socket.
+    (r"(?<![\w>])::connect\s*\(|(?<![\w.:>])connect\s*\([^;{]*(sockaddr|\.raw\(\)|ai_addr)",
+     ("security/transport/connector.cc", "net/admission/full_signal.cc", "tests/", "bench/"),
+     "BlockingStream or LoopConnector"),
+    # The other two files look up names that nothing connects to.
+    (r"\b(getaddrinfo|gethostbyname)\w*\s*\(",
+     ("security/transport/address.cc", "net/host_name.cc", "broker/security/quotas/ip_rates.cc"),
+     "resolve_all(), or a Resolver on an event loop"),
 ]
 UNFINISHED = re.compile(r"\b(TO" r"DO|FIX" r"ME|X" r"XX|not impl" r"emented|unimpl" r"emented)\b")
 
@@ -243,6 +251,10 @@ def self_test():
         (check_banned, "src/io/x.cc", "auto t = clock.time(0);\n", False),
         (check_banned, "src/broker/x.cc", "exit(1);\n", True),
         (check_banned, "src/server/x.cc", "exit(1);\n", False),
+        (check_banned, "src/client/x.cc", "if (::connect(fd, address, size) != 0) return;\n", True),
+        (check_banned, "src/client/x.cc", "connect(fd, address.raw(), address.length);\n", True),
+        (check_banned, "src/client/x.cc", "Link* Cluster::connect(Node node) { return connect(node, 1); }\n", False),
+        (check_banned, "src/client/x.cc", "::getaddrinfo(host, port, &hints, &found);\n", True),
         (check_unfinished, "src/io/x.cc", "// TO" + "DO later\n", True),
     ]
     wrong = [f"{check.__name__}({path!r}, {text!r}) should be {expected}" for check, path, text, expected in cases

@@ -56,7 +56,7 @@ class Connector {
   client::Connection connect(std::string client_id) const {
     client::Connection connection =
         must(client::Connection::open("127.0.0.1", port_, {kTimeoutMs}, std::move(client_id)));
-    if (tls_) must(connection.start_tls(*tls_, "127.0.0.1"));
+    if (tls_) must(connection.start_tls({tls_, "127.0.0.1"}));
     const auto response = must(connection.call<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, 0));
     expect_success(response->error_code, "ApiVersions");
     return connection;

@@ -1,64 +1,22 @@
 #include "client/connection.h"
 
 #include <fmt/format.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
-#include <sys/time.h>
 
 #include <algorithm>
 #include <cerrno>
 #include <optional>
-
-#include "net/address.h"
+#include <vector>
 
 namespace cordwood::client {
 namespace {
 constexpr std::int32_t kLargestAnswer = 512 * MiB;
-
-Result<void> limit_waits(int socket, DurationMs timeout) {
-  timeval limit{timeout.value / 1000, (timeout.value % 1000) * 1000};
-  for (int option : {SO_RCVTIMEO, SO_SNDTIMEO}) {
-    if (::setsockopt(socket, SOL_SOCKET, option, &limit, sizeof limit) != 0) return system_error("setsockopt", errno);
-  }
-  return {};
-}
 }  // namespace
 
 Result<Connection> Connection::open(const std::string& host, std::uint16_t port, DurationMs timeout,
                                     std::string client_id) {
-  std::optional<Error> first_error;
-  for (const net::SocketAddress& address : TRY(net::resolve_all(host, port))) {
-    Result<Connection> connection = open(host, address, timeout, client_id);
-    if (connection) return connection;
-    if (!first_error) first_error = connection.error();
-  }
-  return *first_error;
-}
-
-Result<Connection> Connection::open(const std::string& host, const net::SocketAddress& address, DurationMs timeout,
-                                    std::string client_id) {
-  std::string text = net::to_text(host, address.port());
-  net::UniqueFd socket(::socket(address.family(), SOCK_STREAM | SOCK_CLOEXEC, 0));
-  if (!socket.valid()) return system_error("socket", errno);
-  TRY(limit_waits(socket.get(), timeout));
-  int yes = 1;
-  (void)::setsockopt(socket.get(), IPPROTO_TCP, TCP_NODELAY, &yes, sizeof yes);
-  int connected = 0;
-  // A socket with a timeout reports EINTR after the process was stopped and resumed. Linux lets the call be repeated.
-  do {
-    connected = ::connect(socket.get(), address.raw(), address.length);
-  } while (connected != 0 && errno == EINTR);
-  if (connected != 0) {
-    int reason = errno == EINPROGRESS || errno == EALREADY ? ETIMEDOUT : errno;
-    return system_error("cannot connect to " + text, reason);
-  }
-  return Connection(std::move(socket), std::move(text), std::move(client_id));
-}
-
-Result<Connection> Connection::adopt(net::UniqueFd socket, std::string address, DurationMs timeout, std::string client_id) {
-  TRY(limit_waits(socket.get(), timeout));
-  return Connection(std::move(socket), std::move(address), std::move(client_id));
+  const std::vector<net::SocketAddress> addresses = TRY(net::resolve_all(host, port));
+  net::BlockingStream stream = TRY(net::BlockingStream::open(addresses, net::to_text(host, port), {.timeout = timeout}));
+  return Connection(std::move(stream), std::move(client_id));
 }
 
 Result<void> Connection::send_frame(BytesView body) {
@@ -105,23 +63,23 @@ Result<bool> Connection::wait_out_throttling() {
 }
 
 Result<void> Connection::send_raw(BytesView bytes) {
-  while (!bytes.empty()) {
-    const Result<std::size_t> count = stream_.write_some(bytes);
-    if (count) {
-      bytes = bytes.subspan(*count);
-    } else if (count.error().sys_errno != ETIMEDOUT || !TRY(wait_out_throttling())) {
-      return count.error();
-    }
+  for (;;) {
+    Result<void> written = stream_.write(bytes);
+    if (written || written.error().sys_errno != ETIMEDOUT || !TRY(wait_out_throttling())) return written;
   }
-  return {};
 }
 
-Result<std::size_t> Connection::receive_some(MutableBytesView into) { return stream_.read_some(into); }
+Result<std::size_t> Connection::receive_some(MutableBytesView into) {
+  Result<std::size_t> count = stream_.read_some(into);
+  // A broker that closes a connection with unread requests resets it.
+  if (!count && count.error().sys_errno == ECONNRESET) return std::size_t{0};
+  return count;
+}
 
 Result<void> Connection::receive_exactly(MutableBytesView into) {
   while (!into.empty()) {
     const std::size_t count = TRY(receive_some(into));
-    if (count == 0) return Error{Errc::closed, stream_.address() + " has closed the connection"};
+    if (count == 0) return Error{Errc::closed, stream_.peer() + " has closed the connection"};
     into = into.subspan(count);
   }
   return {};
@@ -145,10 +103,10 @@ Result<ByteVector> Connection::read_frame(std::int32_t max_size) {
   constexpr std::int32_t kTlsAlertStart = 0x1503;
   if (size >> 16 == kTlsAlertStart && last_received_ == 0 && !stream_.uses_tls()) {
     has_met_tls_ = true;
-    return Error{Errc::corrupt, fmt::format("{} expects TLS", stream_.address())};
+    return Error{Errc::corrupt, fmt::format("{} expects TLS", stream_.peer())};
   }
   if (size < 0 || size > max_size) {
-    return Error{Errc::corrupt, fmt::format("{} sent an invalid response size of {} bytes", stream_.address(), size)};
+    return Error{Errc::corrupt, fmt::format("{} sent an invalid response size of {} bytes", stream_.peer(), size)};
   }
   ByteVector frame(static_cast<std::size_t>(size));
   TRY(receive_exactly(frame));
@@ -159,15 +117,13 @@ Result<bool> Connection::wait_readable(DurationMs patience) {
   return read_ahead_.empty() ? stream_.wait_readable(patience) : true;
 }
 
-Result<void> Connection::set_timeout(DurationMs timeout) { return limit_waits(fd(), timeout); }
-
 Result<std::size_t> Connection::check_response_header(BytesView frame, std::int16_t api_key, std::int16_t version) {
   protocol::Decoder decoder(frame, protocol::response_header_form(api_key, version));
   std::int32_t correlation_id = decoder.i32();
   if (decoder.form() == protocol::Form::flexible) decoder.skip_tagged_fields();
   if (!decoder.ok()) return malformed("response header");
   if (correlation_id != ++last_received_) {
-    return Error{Errc::corrupt, fmt::format("{} sent a response to request {}, but request {} was expected", stream_.address(), correlation_id,
+    return Error{Errc::corrupt, fmt::format("{} sent a response to request {}, but request {} was expected", stream_.peer(), correlation_id,
                                             last_received_)};
   }
   return decoder.position();
@@ -178,7 +134,7 @@ Error Connection::no_such_version(const char* message, std::int16_t version) {
 }
 
 Error Connection::malformed(const char* message) const {
-  return Error{Errc::corrupt, fmt::format("malformed {} from {}", message, stream_.address())};
+  return Error{Errc::corrupt, fmt::format("malformed {} from {}", message, stream_.peer())};
 }
 
 }  // namespace cordwood::client

@@ -13,14 +13,18 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "base/types.h"
-#include "client/socket_stream.h"
-#include "net/address.h"
-#include "net/unique_fd.h"
 #include "protocol/header.h"
 #include "protocol/wire.h"
 #include "security/sasl/client_handshake.h"
+#include "security/transport/blocking_stream.h"
 
 namespace cordwood::client {
+
+// Something to wait for with wait_readable() in node_links.h.
+struct Awaited {
+  int fd = -1;            // ignored if it is negative
+  bool is_ready = false;  // input has been read from the descriptor already, so poll(2) would not report it
+};
 
 // A decoded answer together with the bytes that its record fields point into.
 template <class Response>
@@ -39,19 +43,13 @@ class Connection {
   // Errors: not_found (no such host), io naming the address.
   static Result<Connection> open(const std::string& host, std::uint16_t port, DurationMs timeout,
                                  std::string client_id = "cordwood");
-  // Connects to one address. `host` is used in messages only.
-  static Result<Connection> open(const std::string& host, const net::SocketAddress& address, DurationMs timeout,
-                                 std::string client_id);
-  // Takes over a connected, blocking socket. `address` is used in messages only.
-  static Result<Connection> adopt(net::UniqueFd socket, std::string address, DurationMs timeout, std::string client_id);
+  Connection(net::BlockingStream stream, std::string client_id)
+      : stream_(std::move(stream)), client_id_(std::move(client_id)) {}
 
   // Call these before the first request, in this order.
   //
-  // Errors: see SocketStream::start_tls().
-  Result<void> start_tls(const security::TlsContext& context, const std::string& host,
-                         CertificateCheck check = CertificateCheck::verify) {
-    return stream_.start_tls(context, host, check);
-  }
+  // Errors: see net::BlockingStream::start_tls().
+  Result<void> start_tls(net::ClientTls tls) { return stream_.start_tls(std::move(tls)); }
   // Logs in with SASL. send() renews the session before it expires (KIP-368). `clock` must outlive the connection.
   // Errors: those of call() and of security::ClientHandshake.
   Result<void> log_in(std::shared_ptr<security::SaslLogin> login, const Clock& clock);
@@ -61,7 +59,7 @@ class Connection {
   bool is_renewal_due() const { return login_ && login_->is_renewal_due(); }
   // False if log_in() has failed before it sent anything, for lack of credentials.
   bool has_begun_login() const { return has_begun_login_; }
-  const SocketStream& stream() const { return stream_; }
+  const net::BlockingStream& stream() const { return stream_; }
   // Whether the server has responded to plaintext with a TLS alert.
   bool has_met_tls() const { return has_met_tls_; }
 
@@ -127,17 +125,14 @@ class Connection {
   // Waits at most `patience` for bytes to read (or the end of the stream). False: none came, or a signal came first.
   Result<bool> wait_readable(DurationMs patience);
   // Another time-out for what follows.
-  Result<void> set_timeout(DurationMs timeout);
+  void set_timeout(DurationMs timeout) { stream_.set_limits({.timeout = timeout}); }
   // For socket options. To wait for a response, use awaited().
   int fd() const { return stream_.fd(); }
-  Awaited awaited() const { return {fd(), !read_ahead_.empty() || stream_.awaited().is_ready}; }
+  Awaited awaited() const { return {fd(), !read_ahead_.empty() || stream_.has_buffered_input()}; }
 
   std::int32_t last_correlation_id() const { return last_sent_; }
 
  private:
-  Connection(net::UniqueFd socket, std::string address, std::string client_id)
-      : stream_(std::move(socket), std::move(address)), client_id_(std::move(client_id)) {}
-
   template <class Request>
   static bool expects_response(const Request& request) {
     if constexpr (requires { request.acks; }) return request.acks != 0;
@@ -155,7 +150,7 @@ class Connection {
   static Error no_such_version(const char* message, std::int16_t version);
   Error malformed(const char* message) const;
 
-  SocketStream stream_;
+  net::BlockingStream stream_;
   std::string client_id_;
   std::unique_ptr<security::ClientHandshake> login_;  // null without SASL
   std::deque<ByteVector> read_ahead_;                 // responses that receive() has yet to return

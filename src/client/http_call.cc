@@ -30,7 +30,7 @@ Result<HttpReply> call_http(const HostPort& server, const HttpCall& call, Durati
   const MonotonicNs deadline = clock.monotonic() + to_ns(patience);
   Connection connection = TRY(Connection::open(server.host, server.port, kConnectPatience));
   if (call.tls) {
-    if (const Result<void> started = connection.start_tls(*call.tls, server.host); !started) {
+    if (const Result<void> started = connection.start_tls({call.tls, server.host}); !started) {
       return Error{Errc::invalid, fmt::format("the TLS handshake with {} failed: {}", server.to_string(), started.error().message())};
     }
   }

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <string_view>
 #include <utility>
 
 #include "net/address.h"
@@ -29,22 +30,29 @@ bool has_sasl(const ClusterOptions& options) {
   return options.security && options.security->sasl;
 }
 
-std::string tls_hint(TlsRejection rejection, const Node& node) {
-  switch (rejection) {
-    case TlsRejection::unknown_issuer:
-      return "The broker's certificate is not signed by a trusted CA. Set ssl.truststore.location to a trust store "
-             "that contains the CA's certificate.";
-    case TlsRejection::wrong_host:
-      return fmt::format(
-          "The broker's certificate is not valid for '{}'. Use a name from the certificate in the bootstrap address "
-          "and in advertised.listeners, or add this name to the certificate.",
-          node.host);
-    case TlsRejection::client_certificate:
-      return "The broker requires a client certificate from a CA that it trusts. Check ssl.keystore.location.";
-    case TlsRejection::other:
-      break;
+// OpenSSL does not know these causes, because TlsContext verifies certificates itself. security_test.cc checks that the
+// phrases match those of describe_tls_failure().
+std::string tls_hint(std::string_view cause, const Node& node) {
+  if (cause.starts_with("the server's certificate does not match the host")) {
+    return fmt::format(
+        "The broker's certificate is not valid for '{}'. Use a name from the certificate in the bootstrap address "
+        "and in advertised.listeners, or add this name to the certificate.",
+        node.host);
   }
-  return {};
+  if (cause.starts_with("the server requires a client certificate") ||
+      cause.starts_with("the peer rejected our certificate")) {
+    return "The broker requires a client certificate from a CA that it trusts. Check ssl.keystore.location.";
+  }
+  if (!cause.contains(" is not trusted: ")) return {};
+  return "The broker's certificate is not signed by a trusted CA. Set ssl.truststore.location to a trust store "
+         "that contains the CA's certificate.";
+}
+
+Result<Connection> connect_to_address(const Node& node, const net::SocketAddress& address, DurationMs timeout,
+                                      const ClusterOptions& options) {
+  net::BlockingStream stream =
+      TRY(net::BlockingStream::open({address}, net::to_text(node.host, address.port()), {.timeout = timeout}));
+  return Connection(std::move(stream), options.client_id);
 }
 
 // Reports a handshake whose failure another attempt would repeat, and returns that failure.
@@ -58,11 +66,10 @@ std::optional<Failure> report_rejection(const Node& node, const std::string& add
     hint = fmt::format("The listener at {} uses TLS. Set security.protocol={} in the client properties.",
                        net::to_text(node.host, static_cast<std::uint16_t>(node.port)),
                        has_sasl(options) ? "SASL_SSL" : "SSL or SASL_SSL");
-  } else if (const auto rejection = connection.stream().tls_rejection()) {
-    if (connection.stream().has_completed_tls_handshake())
-      failure.message = "Failed to process post-handshake messages";
+  } else if (connection.stream().has_tls_failed()) {
+    if (connection.stream().uses_tls()) failure.message = "Failed to process post-handshake messages";
     tls_cause = error.message();
-    hint = tls_hint(*rejection, node);
+    hint = tls_hint(tls_cause, node);
   } else if (connection.login_rejection() != protocol::ErrorCode::NONE) {
     failure = {connection.login_rejection(), error.message()};
     if (failure.code == protocol::ErrorCode::UNSUPPORTED_SASL_MECHANISM) {
@@ -85,7 +92,7 @@ std::optional<Failure> report_rejection(const Node& node, const std::string& add
 Result<void> secure_connection(const Node& node, const std::string& address, Connection& connection,
                                const ClusterOptions& options, const Clock& clock, ClusterListener& listener) {
   if (has_tls(options)) {
-    Result<void> started = connection.start_tls(*options.security->tls, node.host);
+    Result<void> started = connection.start_tls({options.security->tls, node.host});
     if (!started && (started.error().code == Errc::closed || started.error().sys_errno == ETIMEDOUT)) {
       listener.tls_handshake_ended(node, address);
       listener.hint(fmt::format(
@@ -117,7 +124,7 @@ Result<Link> negotiate_versions(const Node& node, const std::string& address, Co
     return Error{Errc::unsupported,
                  fmt::format("the ApiVersions request failed with {}", protocol::name_of(response->error_code))};
   }
-  TRY(connection.set_timeout(options.request_timeout));
+  connection.set_timeout(options.request_timeout);
   return Link(node, std::move(connection), std::move(response.message.api_keys), options, clock);
 }
 
@@ -125,8 +132,9 @@ Result<Link> open_link_in_process(const Node& node, const ClusterOptions& option
                                   ClusterListener& listener) {
   const std::string address = "the broker in this process";
   net::UniqueFd socket = TRY(options.connect());
-  Connection connection =
-      TRY(Connection::adopt(std::move(socket), address, options.request_timeout, options.client_id));
+  net::BlockingStream stream =
+      TRY(net::BlockingStream::adopt(std::move(socket), address, {.timeout = options.request_timeout}));
+  Connection connection(std::move(stream), options.client_id);
   return negotiate_versions(node, address, connection, options, clock, listener);
 }
 
@@ -145,6 +153,7 @@ Outcome<Link> open_link(const Node& node, const ClusterOptions& options, const C
     return Failure{protocol::ErrorCode::NETWORK_EXCEPTION, addresses.error().message()};
   }
   Failure failure = failure_of(protocol::ErrorCode::NETWORK_EXCEPTION);
+  // The stream gets one address at a time, because an address may also fail after it has accepted the connection.
   for (std::size_t i = 0; i < addresses->size(); ++i) {
     const net::SocketAddress& address = (*addresses)[i];
     const std::int64_t remaining_ms = (deadline - clock.monotonic()).value / 1'000'000;
@@ -154,7 +163,7 @@ Outcome<Link> open_link(const Node& node, const ClusterOptions& options, const C
     const DurationMs timeout{std::max<std::int64_t>(
         1, std::min({share_ms, remaining_ms, options.request_timeout.value, kMaxSetupTimeout.value}))};
 
-    Result<Connection> connection = Connection::open(node.host, address, timeout, options.client_id);
+    Result<Connection> connection = connect_to_address(node, address, timeout, options);
     if (!connection) {
       // Java uses one address family only, so it logs one line for a localhost that has both.
       if (address.family() == addresses->front().family()) {
@@ -183,8 +192,8 @@ void probe_for_sasl(const Node& node, const ClusterOptions& options, ClusterList
   const auto addresses = options.resolve(node.host, port);
   if (!addresses) return;
   const DurationMs timeout = std::min(options.request_timeout, kMaxSetupTimeout);
-  auto connection = Connection::open(node.host, addresses->front(), timeout, options.client_id);
-  if (!connection || (has_tls(options) && !connection->start_tls(*options.security->tls, node.host))) return;
+  auto connection = connect_to_address(node, addresses->front(), timeout, options);
+  if (!connection || (has_tls(options) && !connection->start_tls({options.security->tls, node.host}))) return;
   const auto response = connection->call<protocol::SaslHandshakeResponse>(protocol::SaslHandshakeRequest{}, 1);
   if (!response || (*response)->error_code != protocol::ErrorCode::UNSUPPORTED_SASL_MECHANISM) return;
   listener.hint(

@@ -4,7 +4,6 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
-#include <atomic>
 #include <csignal>
 #include <thread>
 
@@ -184,7 +183,7 @@ TEST(ClientTls, ReportsAResponseThatOpenSslHasBuffered) {
   });
   const auto context = keys.client_context();
   Connection connection = server.connect();
-  ASSERT_TRUE(connection.start_tls(*context, "localhost"));
+  ASSERT_TRUE(connection.start_tls({context, "localhost"}));
   EXPECT_FALSE(connection.wait_readable({50}).value()) << "a session ticket is no response";
   for (int i = 0; i < 2; ++i) ASSERT_TRUE(connection.send(protocol::HeartbeatRequest{}, 4));
   ASSERT_TRUE(connection.receive<protocol::HeartbeatResponse>(4));
@@ -291,25 +290,27 @@ TEST(ClientThrottling, DelaysTheNextRequest) {
 }
 
 TEST(ClientThrottling, IsNoTimeoutOfABlockedWrite) {
-  std::atomic<int> client_fd = -1;
+  constexpr int kHeartbeats = 100;
   const ScriptedServer server(nullptr, [&](ScriptedPeer& peer) {
-    peer.serve(protocol::HeartbeatResponse{.throttle_time_ms = 60'000});
-    (void)::poll(nullptr, 0, 3'500);  // more than two of the client's timeouts: the first write is partial
-    // The throttling is over. If this thread reads slowly from here on, the client must not time out for that reason.
-    const timeval unlimited{};
-    EXPECT_EQ(::setsockopt(client_fd, SOL_SOCKET, SO_SNDTIMEO, &unlimited, sizeof unlimited), 0);
+    std::vector<std::string> responses;
+    for (int i = 0; i < kHeartbeats && peer.read_request() >= 0; ++i) {
+      responses.push_back(peer.frame_of(protocol::HeartbeatResponse{.throttle_time_ms = 60'000}));
+    }
+    peer.write(responses.front());
+    (void)::poll(nullptr, 0, 1'500);  // several of the client's timeouts
+    // The throttling is over. If this thread reads slowly from here on, each further response excuses one timeout.
+    for (std::size_t i = 1; i < responses.size(); ++i) peer.write(responses[i]);
     EXPECT_EQ(peer.read_request(), protocol::HeartbeatRequest::kApiKey);
   });
   Connection connection = server.connect();
-  client_fd = connection.fd();
-  ASSERT_TRUE(connection.set_timeout({1'300}));
   connection.expect_throttling_in<protocol::HeartbeatResponse>(4);
-  ASSERT_TRUE(connection.send(protocol::HeartbeatRequest{}, 4));
+  for (int i = 0; i < kHeartbeats; ++i) ASSERT_TRUE(connection.send(protocol::HeartbeatRequest{}, 4));
   while (!connection.wait_readable(kGenerousTimeout).value()) {
   }
+  connection.set_timeout({400});
   // The socket buffers hold far less than the request.
   protocol::Encoder header(protocol::Form::flexible);
-  protocol::encode_request_header({protocol::HeartbeatRequest::kApiKey, 4, 2, "", 0}, header);
+  protocol::encode_request_header({protocol::HeartbeatRequest::kApiKey, 4, kHeartbeats + 1, "", 0}, header);
   ByteVector request = header.take_bytes();
   request.resize(16 * MiB);
   EXPECT_TRUE(connection.send_frame(request));

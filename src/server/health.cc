@@ -80,18 +80,15 @@ Result<void> probe_without_credentials(client::Connection& connection, const Che
   if (protocol::uses_tls(listener.security)) {
     MemoryLogger unread;
     const auto context = TRY(security::TlsContext::for_client({}, {session.files, session.clock, unread}));
-    const Result<void> started = connection.start_tls(*context, listener.address.host, client::CertificateCheck::skip);
-    if (!started && !connection.stream().tls_rejection()) return started;
+    TRY(connection.start_tls({context, listener.address.host, net::CertificateCheck::skip}));
   }
-  const auto response = connection.call<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, 0);
-  // A broker that demands a client certificate is serving, too.
-  if (!response && !connection.stream().tls_rejection()) return response.error();
+  TRY(connection.call<protocol::ApiVersionsResponse>(protocol::ApiVersionsRequest{}, 0));
   return {};
 }
 
 Result<void> present_credentials(client::Connection& connection, const security::ClientSecurity& credentials,
                                  const std::string& host, const Clock& clock) {
-  if (credentials.tls) TRY(connection.start_tls(*credentials.tls, host));
+  if (credentials.tls) TRY(connection.start_tls({credentials.tls, host}));
   if (credentials.sasl) TRY(connection.log_in(credentials.sasl, clock));
   return {};
 }
@@ -118,7 +115,9 @@ Result<void> probe_broker(const CheckedListener& listener, const security::Clien
   if (credentials != nullptr) {
     TRY(present_credentials(connection, *credentials, address.host, session.clock));
   } else if (listener.security != protocol::SecurityProtocol::plaintext) {
-    return probe_without_credentials(connection, listener, session);
+    const Result<void> probed = probe_without_credentials(connection, listener, session);
+    // A broker that demands a client certificate is serving, too.
+    return connection.stream().has_tls_failed() ? Result<void>() : probed;
   }
   protocol::MetadataRequest request;
   request.topics.emplace();

@@ -2,12 +2,12 @@
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
-#include <netdb.h>
 
 #include <algorithm>
 
 #include "command/java_text.h"
 #include "cli/support/kafka_tool.h"
+#include "security/transport/address.h"
 
 namespace cordwood::cli {
 namespace {
@@ -55,13 +55,7 @@ constexpr std::string_view kEntityTypes[] = {"broker-loggers", "topics", "client
 
 bool contains(const std::vector<std::string>& list, std::string_view text) { return std::ranges::find(list, text) != list.end(); }
 
-bool is_address(const std::string& name) {
-  addrinfo hints{};
-  addrinfo* found = nullptr;
-  if (::getaddrinfo(name.c_str(), nullptr, &hints, &found) != 0) return false;
-  ::freeaddrinfo(found);
-  return true;
-}
+bool is_address(const std::string& name) { return !name.empty() && net::resolve_all(name, 0); }
 
 std::optional<std::string> wrong_types(const ConfigEntities& entities) {
   const auto& types = entities.types;

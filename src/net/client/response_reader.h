@@ -29,7 +29,7 @@ class ResponseReader {
 
   // Whether bytes after the last frame have been read already. No event of the socket will announce them.
   bool has_unread_bytes() const { return staged_begin_ < staged_end_; }
-  // How many bytes the current frame lacks, or 0 if its size is not known yet.
+  // How many bytes the current frame lacks, or 0 if its size is not known yet. For released programs.
   std::size_t missing_bytes() const { return size_ - filled_; }
   // Prepares for a new stream.
   void reset();

@@ -1,41 +1,18 @@
 #include "net/client/socket_connection.h"
 
 #include <fmt/format.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/epoll.h>
-#include <sys/socket.h>
 
 #include <algorithm>
 #include <array>
-#include <cerrno>
+#include <string_view>
 #include <utility>
 
+#include "net/client/loop_connector.h"
 #include "protocol/header.h"
 #include "protocol/messages/fetch.h"
 
 namespace cordwood::net {
-namespace {
-
-// In the middle of a large response, the loop sleeps until this much has arrived instead of waking for every segment.
-constexpr int kLargeResponseWakeBytes = 256 * KiB;
-// An unreachable address must not use up the whole timeout of a request if the host has other addresses.
-constexpr DurationMs kMaxConnectTimePerAddress{3'000};
-
-bool set_int_option(int fd, int level, int name, int value) {
-  return ::setsockopt(fd, level, name, &value, sizeof value) == 0;
-}
-
-// TCP lets a socket connect to itself if nobody listens on a local port that is also its own ephemeral port.
-bool is_connected_to_itself(int fd) {
-  SocketAddress peer;
-  peer.length = sizeof peer.storage;
-  if (::getpeername(fd, peer.raw(), &peer.length) != 0) return false;
-  const SocketAddress local = local_address(fd);
-  return local.port() == peer.port() && local.host() == peer.host();
-}
-
-}  // namespace
 
 SocketConnection::SocketConnection(Context context, protocol::NodeAddress address, std::string client_id)
     : context_(std::move(context)), address_(std::move(address)), client_id_(std::move(client_id)) {}
@@ -56,93 +33,29 @@ void SocketConnection::send(std::int16_t api_key, std::int16_t version, protocol
   const TimerId timer = context_.loop.schedule(deadline, [this, id, timeout] { on_timeout(id, timeout); });
   outstanding_.push_back({api_key, version, id, deadline, timer, std::move(done)});
   if (state_ == State::closed) {
-    resolve();
+    start_connect();
   } else if (state_ == State::connected && !writer_.busy()) {
     write_requests();
   }
 }
 
-void SocketConnection::resolve() {
-  state_ = State::resolving;
-  context_.resolver.resolve(address_,
-                            [this, alive = std::weak_ptr(alive_)](const Result<std::vector<SocketAddress>>& found) {
-                              if (alive.expired() || state_ != State::resolving) return;
-                              if (!found) return fail(found.error());
-                              untried_addresses_.assign(found->begin(), found->end());
-                              connect_next({Errc::io, "the host has no address"});
-                            });
-}
-
-void SocketConnection::connect_next(Error last_error) {
-  while (!untried_addresses_.empty()) {
-    close_socket();
-    const SocketAddress address = untried_addresses_.front();
-    untried_addresses_.pop_front();
-    const Result<void> started = start_connect(address);
-    if (started) return;
-    last_error = started.error();
-  }
-  fail(last_error);
-}
-
-Result<void> SocketConnection::start_connect(const SocketAddress& address) {
-  UniqueFd socket(::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!socket.valid()) return system_error("cannot create a socket", errno);
-  set_int_option(socket.get(), IPPROTO_TCP, TCP_NODELAY, 1);
-  set_int_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE, 1);
-  // Otherwise this socket's ephemeral port would keep a restarted local node from listening on it.
-  set_int_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1);
-  if (::connect(socket.get(), address.raw(), address.length) != 0 && errno != EINPROGRESS && errno != EINTR) {
-    return system_error("cannot connect", errno);
-  }
-  watched_events_ = EPOLLOUT;
-  watch_ = TRY(context_.loop.watch(socket.get(), watched_events_, *this));
-  transport_ = make_plain_transport(std::move(socket));
+void SocketConnection::start_connect() {
   state_ = State::connecting;
-  if (untried_addresses_.empty()) return {};
-  const MonotonicNs now = context_.clock.monotonic();
-  const DurationNs share{(outstanding_.front().deadline - now).value / (std::ssize(untried_addresses_) + 1)};
-  connect_timer_ = context_.loop.schedule(now + std::min(share, to_ns(kMaxConnectTimePerAddress)),
-                                          [this] { connect_next(system_error("cannot connect", ETIMEDOUT)); });
-  return {};
-}
-
-void SocketConnection::finish_connect() {
-  int error = 0;
-  socklen_t length = sizeof error;
-  if (::getsockopt(transport_->fd(), SOL_SOCKET, SO_ERROR, &error, &length) != 0) error = errno;
-  if (error == 0 && is_connected_to_itself(transport_->fd())) error = ECONNREFUSED;
-  if (error != 0) return connect_next(system_error("cannot connect", error));
-  context_.loop.cancel(std::exchange(connect_timer_, 0));
   security::ClientSecurity security = context_.security ? context_.security(address_.role) : security::ClientSecurity();
   if (security.sasl) login_.emplace(std::move(security.sasl), client_id_, context_.clock, security::MayBlock::no);
-  if (security.tls) return start_tls(std::move(security.tls));
-  start_session();
+  connector_ = std::make_unique<LoopConnector>(context_.loop, context_.clock, outstanding_.front().deadline,
+                                               [this](auto connected) { start_session(std::move(connected)); });
+  connector_->start(context_.resolver, address_, std::move(security.tls));
 }
 
-void SocketConnection::start_tls(std::shared_ptr<const security::TlsContext> context) {
-  state_ = State::handshaking;
-  context_.loop.unwatch(std::exchange(watch_, 0));
-  auto started = TlsHandshake::start(
-      context_.loop, std::move(transport_),
-      {.context = std::move(context), .server_host = address_.host.empty() ? "localhost" : address_.host},
-      [this](Result<TlsHandshake::Established> established) { finish_tls(std::move(established)); });
-  if (!started) return fail(started.error());
-  tls_handshake_ = std::move(*started);
-}
-
-void SocketConnection::finish_tls(Result<TlsHandshake::Established> established) {
-  if (!established) return fail(established.error());
-  tls_handshake_.reset();
-  transport_ = std::move(established->transport);
+void SocketConnection::start_session(Result<std::unique_ptr<Transport>> connected) {
+  connector_.reset();
+  if (!connected) return fail(connected.error());
+  transport_ = *std::move(connected);
   watched_events_ = EPOLLIN;
   const Result<EventLoop::WatchId> watch = context_.loop.watch(transport_->fd(), watched_events_, *this);
   if (!watch) return fail(watch.error());
   watch_ = *watch;
-  start_session();
-}
-
-void SocketConnection::start_session() {
   state_ = State::connected;
   if (login_) start_login();
   write_requests();
@@ -197,7 +110,6 @@ void SocketConnection::read_while_idle() {
 }
 
 void SocketConnection::on_events(std::uint32_t epoll_events) {
-  if (state_ == State::connecting) return finish_connect();
   if ((epoll_events & EPOLLOUT) != 0) write_requests();
   if ((epoll_events & (EPOLLIN | EPOLLERR | EPOLLHUP)) == 0) return;
   if (state_ == State::logging_in) return read_login_responses();
@@ -236,7 +148,6 @@ void SocketConnection::read_responses() {
     Result<std::shared_ptr<protocol::Frame>> frame = reader_.read(*transport_, outstanding_.front().correlation_id,
                                                                   is_fetch ? ByteCount{INT32_MAX} : kMaxResponseBytes);
     if (!frame) return fail(frame.error());
-    set_low_watermark(reader_.missing_bytes());
     if (*frame == nullptr && transport_->has_buffered_input()) continue;
     if (*frame == nullptr) return;
     Result<protocol::ResponseBody> body = body_of(std::move(*frame));
@@ -261,20 +172,9 @@ Result<protocol::ResponseBody> SocketConnection::body_of(std::shared_ptr<protoco
   return protocol::ResponseBody{std::move(frame), bytes};
 }
 
-void SocketConnection::set_low_watermark(std::size_t missing_bytes) {
-  // Under TLS, a part of the missing bytes may have left the socket already, in a record that is not complete.
-  const std::size_t margin = transport_->is_tls() ? 2 * TlsEngine::kMaxRecordPlaintext : 0;
-  const int wanted = missing_bytes >= kLargeResponseWakeBytes + margin ? kLargeResponseWakeBytes : 1;
-  if (std::exchange(low_watermark_, wanted) != wanted)
-    set_int_option(transport_->fd(), SOL_SOCKET, SO_RCVLOWAT, wanted);
-}
-
 void SocketConnection::on_timeout(std::int32_t correlation_id, DurationMs timeout) {
   if (state_ != State::connected) {
-    const char* step = state_ == State::resolving     ? "resolve the host"
-                       : state_ == State::handshaking ? "complete the TLS handshake"
-                       : state_ == State::logging_in  ? "complete the SASL login"
-                                                      : "connect";
+    const std::string_view step = connector_ ? connector_->activity() : "complete the SASL login";
     return fail({Errc::io, fmt::format("cannot {} within {} ms", step, timeout)});
   }
   // The response may have arrived while this process was paused.
@@ -285,13 +185,11 @@ void SocketConnection::on_timeout(std::int32_t correlation_id, DurationMs timeou
 }
 
 void SocketConnection::close_socket() {
-  context_.loop.cancel(std::exchange(connect_timer_, 0));
   context_.loop.unwatch(std::exchange(watch_, 0));
-  tls_handshake_.reset();
+  connector_.reset();
   login_.reset();
   transport_.reset();
   state_ = State::closed;
-  low_watermark_ = 1;
   writer_ = PayloadWriter();
   reader_.reset();
 }

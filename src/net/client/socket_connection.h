@@ -10,22 +10,21 @@
 #include <memory>
 #include <optional>
 #include <string>
-#include <vector>
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "net/address.h"
 #include "net/client/resolver.h"
 #include "net/client/response_reader.h"
 #include "net/event_loop.h"
 #include "net/payload_writer.h"
-#include "net/tls/tls_handshake.h"
 #include "net/transport.h"
 #include "protocol/client_connection.h"
 #include "security/client_security.h"
 #include "security/sasl/client_handshake.h"
 
 namespace cordwood::net {
+
+class LoopConnector;
 
 class SocketConnection final : public protocol::ClientConnection, private EventLoop::Handler {
  public:
@@ -50,7 +49,7 @@ class SocketConnection final : public protocol::ClientConnection, private EventL
   void send(std::int16_t api_key, std::int16_t version, protocol::Payload body, DurationMs timeout, Done done) override;
 
  private:
-  enum class State : std::uint8_t { closed, resolving, connecting, handshaking, logging_in, connected };
+  enum class State : std::uint8_t { closed, connecting, logging_in, connected };
   struct Outstanding {
     std::int16_t api_key = 0;
     std::int16_t version = 0;
@@ -60,13 +59,8 @@ class SocketConnection final : public protocol::ClientConnection, private EventL
     Done done;
   };
 
-  void resolve();
-  void connect_next(Error last_error);
-  Result<void> start_connect(const SocketAddress& address);
-  void finish_connect();
-  void start_tls(std::shared_ptr<const security::TlsContext> context);
-  void finish_tls(Result<TlsHandshake::Established> established);
-  void start_session();
+  void start_connect();
+  void start_session(Result<std::unique_ptr<Transport>> connected);
   void start_login();
   void send_login_frame(const ByteVector& frame);
   void read_login_responses();
@@ -79,7 +73,6 @@ class SocketConnection final : public protocol::ClientConnection, private EventL
   // Runs callbacks, so the connection may be destroyed when it returns.
   void read_responses();
   Result<protocol::ResponseBody> body_of(std::shared_ptr<protocol::Frame> frame) const;
-  void set_low_watermark(std::size_t missing_bytes);
   void on_timeout(std::int32_t correlation_id, DurationMs timeout);
   void close_socket();
   // Closes the socket. The callbacks of the outstanding requests run in a later iteration of the loop.
@@ -92,16 +85,13 @@ class SocketConnection final : public protocol::ClientConnection, private EventL
   std::shared_ptr<bool> alive_ = std::make_shared<bool>();
 
   State state_ = State::closed;
-  std::deque<SocketAddress> untried_addresses_;
-  TimerId connect_timer_ = 0;
+  std::unique_ptr<LoopConnector> connector_;  // while connecting
   std::unique_ptr<Transport> transport_;
-  std::unique_ptr<TlsHandshake> tls_handshake_;  // has the socket while it runs
   std::optional<security::ClientHandshake> login_;
   std::int32_t login_correlation_id_ = 0;
   bool is_login_fresh_ = false;  // no request was sent since the login, so it is not renewed yet
   EventLoop::WatchId watch_ = 0;
   std::uint32_t watched_events_ = 0;
-  int low_watermark_ = 1;
 
   std::int32_t last_correlation_id_ = 0;
   std::deque<Outstanding> outstanding_;

@@ -10,6 +10,7 @@
 #include "net/client/socket_connection.h"
 #include "net/net_testing.h"
 #include "protocol/header.h"
+#include "security/tls/keys_testing.h"
 
 namespace cordwood::net::socket_network_test {
 namespace {
@@ -236,6 +237,18 @@ TEST_F(SocketNetworkTest, ATimeoutClosesTheConnection) {
   on_loop([] {});
   EXPECT_THAT(outcome(pending), HasSubstr("no response within 1000 ms"));
   EXPECT_TRUE(peer_.read(1).empty());
+}
+
+TEST_F(SocketNetworkTest, ATimeoutCancelsTheHandshake) {
+  network_.set_tls(protocol::NodeRole::broker, security::TestKeys().client_context());
+  connect(peer_.listen());
+  Response pending = send("", kMetadata, kClassicVersion, DurationMs{1'000});
+  peer_.accept();
+  peer_.read(1);
+  clock_.advance(DurationMs{1'000});
+  on_loop([] {});
+  EXPECT_THAT(outcome(pending), HasSubstr("cannot complete the TLS handshake within 1000 ms"));
+  EXPECT_LT(peer_.read(1 * MiB).size(), 1 * MiB) << "the socket is closed";
 }
 
 TEST_F(SocketNetworkTest, ACallbackMayDestroyItsConnection) {

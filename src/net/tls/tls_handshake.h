@@ -32,7 +32,7 @@ class TlsHandshake final : private EventLoop::Handler {
 
   struct Options {
     std::shared_ptr<const security::TlsContext> context;
-    std::optional<std::string> server_host;  // set on the client's side
+    std::optional<std::string> server_host;  // for released programs: runs a client's side, as Connector does
     IoPool* pool = nullptr;                  // if null, the cryptography runs on the loop
   };
 

@@ -25,6 +25,7 @@ std::unique_ptr<Transport> make_tls_transport(std::unique_ptr<Transport> socket,
 // Runs a client's handshake on a connected, blocking socket. `context` must outlive the transport. The transport blocks
 // as the socket does, and returns would_block when the socket's timeout has expired.
 // Errors: io, with the cause.
+// For released programs (compat/).
 Result<std::unique_ptr<Transport>> connect_tls(UniqueFd socket, const security::TlsContext& context,
                                                const std::string& host);
 

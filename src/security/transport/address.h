@@ -1,4 +1,4 @@
-// net/address.h — socket addresses as text and back.
+// security/transport/address.h — socket addresses as text and back.
 #pragma once
 
 #include <netinet/in.h>

@@ -1,4 +1,4 @@
-// net/transport.h — how bytes pass a connected socket: as they are, or through TLS (net/tls/).
+// security/transport/transport.h — how bytes pass a connected socket: as they are, or through TLS (tls_transport.h).
 //
 // A Transport never blocks. Its user calls read and write whenever the socket may be ready for either, in any order. A TLS
 // transport exists only once its handshake is complete.

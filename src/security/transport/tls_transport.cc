@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "net/tls/tls_engine.h"
-#include "security/tls/tls_context.h"
 
 namespace cordwood::net {
 namespace {
@@ -108,37 +107,10 @@ class TlsTransport final : public Transport {
   bool has_ended_ = false;  // by close_notify or a failure, which the engine reports again
 };
 
-Error blocking_handshake_error(const Moved& moved) {
-  if (moved.status == Moved::Status::would_block) return {Errc::io, "the TLS handshake timed out", ETIMEDOUT};
-  if (moved.status == Moved::Status::end || moved.sys_errno == ECONNRESET || moved.sys_errno == EPIPE) {
-    return {Errc::io, "the TLS handshake failed: the server closed the connection; is this a TLS listener?"};
-  }
-  return {Errc::io, "the TLS handshake failed", moved.sys_errno};
-}
-
 }  // namespace
 
 std::unique_ptr<Transport> make_tls_transport(std::unique_ptr<Transport> socket, std::shared_ptr<TlsEngine> engine) {
   return std::make_unique<TlsTransport>(std::move(socket), std::move(engine));
-}
-
-Result<std::unique_ptr<Transport>> connect_tls(UniqueFd socket, const security::TlsContext& context,
-                                               const std::string& host) {
-  security::SslSession session = TRY(context.connect(host));
-  std::shared_ptr<TlsEngine> engine = TRY(TlsEngine::open(std::move(session), nullptr));
-  std::unique_ptr<Transport> plain = make_plain_transport(std::move(socket));
-  for (;;) {
-    const TlsEngine::Status status = engine->handshake();
-    const Moved sent = send_tls_output(*engine, *plain);
-    if (status == TlsEngine::Status::done) return make_tls_transport(std::move(plain), std::move(engine));
-    if (status == TlsEngine::Status::failed) return Error{Errc::io, "the TLS handshake failed: " + engine->failure()};
-    if (status == TlsEngine::Status::closed) return blocking_handshake_error({Moved::Status::end, 0, 0});
-    if (sent.status == Moved::Status::would_block) return blocking_handshake_error(sent);
-    // After a failed send, this read finds the server's alert or the end of the stream.
-    const Moved received = plain->read(ciphertext_scratch());
-    if (received.status != Moved::Status::some) return blocking_handshake_error(received);
-    engine->add_input(ciphertext_scratch().first(received.count));
-  }
 }
 
 Moved send_tls_output(TlsEngine& engine, Transport& socket) {

@@ -1,4 +1,4 @@
-// net/unique_fd.h — a file descriptor with one owner, closed by its destructor.
+// security/transport/unique_fd.h — a file descriptor with one owner, closed by its destructor.
 #pragma once
 
 #include <unistd.h>
