@@ -9,9 +9,9 @@
 
 #include "base/text/strings.h"
 #include "client/open_link.h"
-#include "net/address.h"
 #include "protocol/messages/describe_cluster.h"
 #include "protocol/messages/find_coordinator.h"
+#include "security/transport/address.h"
 
 namespace cordwood::client {
 namespace {

@@ -20,9 +20,9 @@
 #include "base/types.h"
 #include "client/connection.h"
 #include "client/failure.h"
-#include "net/address.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/metadata.h"
+#include "security/transport/address.h"
 
 namespace cordwood::security {
 struct ClientSecurity;

@@ -7,9 +7,9 @@
 #include <string_view>
 #include <utility>
 
-#include "net/address.h"
 #include "protocol/messages/sasl_handshake.h"
 #include "security/client_security.h"
+#include "security/transport/address.h"
 
 namespace cordwood::client {
 namespace {

@@ -22,8 +22,8 @@
 #include "net/frame_reader.h"
 #include "net/payload_writer.h"
 #include "net/scheduling/loop_affinity.h"
-#include "net/transport.h"
 #include "protocol/exchange.h"
+#include "security/transport/transport.h"
 
 namespace cordwood::protocol {
 class RequestQueue;

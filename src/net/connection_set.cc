@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "net/address.h"
 #include "net/memory/loop_memory.h"
+#include "security/transport/address.h"
 
 namespace cordwood::net {
 namespace {

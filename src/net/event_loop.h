@@ -19,7 +19,7 @@
 #include "base/result.h"
 #include "base/threads/per_thread.h"
 #include "net/timer_heap.h"
-#include "net/unique_fd.h"
+#include "security/transport/unique_fd.h"
 
 struct epoll_event;
 

@@ -12,14 +12,14 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/result.h"
-#include "net/address.h"
 #include "net/admission/connection_rates.h"
 #include "net/admission/pending_logins.h"
 #include "net/connection_limits.h"
 #include "net/event_loop.h"
 #include "net/log_throttle.h"
-#include "net/unique_fd.h"
 #include "protocol/security_protocol.h"
+#include "security/transport/address.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::net {
 

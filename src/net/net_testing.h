@@ -18,10 +18,10 @@
 
 #include "base/bytes.h"
 #include "base/mutex.h"
-#include "net/address.h"
 #include "net/request_sink.h"
 #include "net/server.h"
-#include "net/unique_fd.h"
+#include "security/transport/address.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::net {
 

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "net/frames/shared_reads.h"
-#include "net/transport.h"
 #include "protocol/payload.h"
+#include "security/transport/transport.h"
 
 namespace cordwood::net {
 

@@ -13,9 +13,9 @@
 
 #include "base/check.h"
 #include "base/cpus.h"
-#include "net/address.h"
 #include "net/admission/slot_reclaimer.h"
 #include "net/memory/loop_memory.h"
+#include "security/transport/address.h"
 
 namespace cordwood::net {
 namespace {

@@ -17,8 +17,8 @@
 #include "broker/lifecycle/memory_settings.h"
 #include "broker/security/quotas/ip_rates.h"
 #include "broker/security/quotas/quota_names.h"
-#include "net/address.h"
 #include "node/descriptors/connection_share.h"
+#include "security/transport/address.h"
 
 namespace cordwood::node {
 namespace {

@@ -13,7 +13,7 @@
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/uuid.h"
-#include "net/unique_fd.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::bench {
 

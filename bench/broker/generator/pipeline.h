@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "../framing.h"
-#include "net/unique_fd.h"
 #include "options.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::bench {
 

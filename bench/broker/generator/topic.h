@@ -8,8 +8,8 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "batches.h"
-#include "net/unique_fd.h"
 #include "options.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::bench {
 

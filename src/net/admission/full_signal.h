@@ -14,9 +14,9 @@
 #include <utility>
 
 #include "base/types.h"
-#include "net/address.h"
 #include "net/event_loop.h"
-#include "net/unique_fd.h"
+#include "security/transport/address.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::net {
 

@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
-#include "net/address.h"
 #include "net/connection_set.h"
 #include "net/tls/tls_handshake.h"
+#include "security/transport/address.h"
 
 namespace cordwood::net {
 

@@ -18,8 +18,8 @@
 #include "net/byte_budget.h"
 #include "net/connection_limits.h"
 #include "net/log_throttle.h"
-#include "net/transport.h"
 #include "protocol/exchange.h"
+#include "security/transport/transport.h"
 
 namespace cordwood::security {
 class TlsContext;

@@ -12,8 +12,8 @@
 
 #include "base/executor.h"
 #include "base/result.h"
-#include "net/address.h"
 #include "protocol/client_connection.h"
+#include "security/transport/address.h"
 
 namespace cordwood::net {
 

@@ -13,8 +13,8 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "net/frame_memory.h"
-#include "net/transport.h"
 #include "protocol/exchange.h"
+#include "security/transport/transport.h"
 
 namespace cordwood::net {
 

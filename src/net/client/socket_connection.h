@@ -17,10 +17,10 @@
 #include "net/client/response_reader.h"
 #include "net/event_loop.h"
 #include "net/payload_writer.h"
-#include "net/transport.h"
 #include "protocol/client_connection.h"
 #include "security/client_security.h"
 #include "security/sasl/client_handshake.h"
+#include "security/transport/transport.h"
 
 namespace cordwood::net {
 

@@ -14,8 +14,8 @@
 #include "base/types.h"
 #include "net/byte_budget.h"
 #include "net/frame_reader.h"
-#include "net/transport.h"
 #include "protocol/exchange.h"
+#include "security/transport/transport.h"
 
 namespace cordwood::net {
 

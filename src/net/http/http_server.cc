@@ -30,8 +30,8 @@
 
 #include "base/clock.h"
 #include "base/mutex.h"
-#include "net/address.h"
 #include "net/http/http_stream.h"
+#include "security/transport/address.h"
 
 namespace cordwood::net {
 namespace {

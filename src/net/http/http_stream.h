@@ -19,7 +19,7 @@
 #include <utility>
 
 #include "base/bytes.h"
-#include "net/tls/tls_engine.h"
+#include "security/transport/tls_engine.h"
 
 namespace cordwood::net {
 

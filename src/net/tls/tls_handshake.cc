@@ -6,7 +6,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "net/tls/tls_transport.h"
+#include "security/transport/tls_transport.h"
 
 namespace cordwood::net {
 namespace {

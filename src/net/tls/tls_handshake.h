@@ -15,9 +15,9 @@
 #include "base/io_pool.h"
 #include "base/result.h"
 #include "net/event_loop.h"
-#include "net/tls/tls_engine.h"
-#include "net/transport.h"
 #include "security/tls/tls_context.h"
+#include "security/transport/tls_engine.h"
+#include "security/transport/transport.h"
 
 namespace cordwood::net {
 

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "net/net_testing.h"
-#include "net/tls/tls_transport.h"
 #include "security/tls/keys_testing.h"
+#include "security/transport/tls_transport.h"
 
 namespace cordwood::net {
 

@@ -1,5 +1,5 @@
 // A server's TLS connections, over loopback.
-#include "net/tls/tls_transport.h"
+#include "security/transport/tls_transport.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

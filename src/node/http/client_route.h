@@ -8,8 +8,8 @@
 #include <string>
 
 #include "base/result.h"
-#include "net/unique_fd.h"
 #include "security/settings.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::broker {
 class Broker;

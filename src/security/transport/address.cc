@@ -1,4 +1,4 @@
-#include "net/address.h"
+#include "security/transport/address.h"
 
 #include <arpa/inet.h>
 #include <fmt/format.h>

@@ -1,4 +1,4 @@
-#include "net/address.h"
+#include "security/transport/address.h"
 
 #include <gtest/gtest.h>
 

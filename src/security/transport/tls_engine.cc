@@ -1,4 +1,4 @@
-#include "net/tls/tls_engine.h"
+#include "security/transport/tls_engine.h"
 
 #include <openssl/bio.h>
 #include <openssl/err.h>

@@ -1,4 +1,4 @@
-#include "net/tls/tls_transport.h"
+#include "security/transport/tls_transport.h"
 
 #include <fcntl.h>
 
@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "net/tls/tls_engine.h"
+#include "security/transport/tls_engine.h"
 
 namespace cordwood::net {
 namespace {

@@ -8,8 +8,8 @@
 #include <string>
 
 #include "base/result.h"
-#include "net/transport.h"
-#include "net/unique_fd.h"
+#include "security/transport/transport.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::security {
 class TlsContext;

@@ -1,4 +1,4 @@
-#include "net/transport.h"
+#include "security/transport/transport.h"
 
 #include <sys/sendfile.h>
 #include <sys/socket.h>

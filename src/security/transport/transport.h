@@ -11,7 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/types.h"
-#include "net/unique_fd.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::net {
 

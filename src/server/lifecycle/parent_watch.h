@@ -6,7 +6,7 @@
 
 #include <sys/types.h>
 
-#include "net/unique_fd.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::server {
 

@@ -10,7 +10,7 @@
 
 #include "base/text/json_string.h"
 #include "base/text/log_escape.h"
-#include "net/address.h"
+#include "security/transport/address.h"
 #include "server/command_line.h"
 #include "server/settings/broker_settings.h"
 

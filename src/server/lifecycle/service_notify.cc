@@ -7,7 +7,7 @@
 #include <cerrno>
 #include <cstddef>
 
-#include "net/unique_fd.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::server {
 

@@ -10,7 +10,7 @@
 
 #include "datadir/token_file_name.h"
 #include "io/file_system.h"
-#include "net/unique_fd.h"
+#include "security/transport/unique_fd.h"
 
 namespace cordwood::server {
 
