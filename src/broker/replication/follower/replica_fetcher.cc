@@ -14,6 +14,9 @@ namespace {
 // How long a new partition waits for the fetch under way. A busy leader responds sooner; an idle one holds the request
 // for replica.fetch.wait.max.ms, and writes with acks=all would wait that long.
 constexpr DurationMs kLongPollGrace{10};
+// Abandoning a long poll costs a new session, which lists every partition. So the fetches after it wait no longer than
+// the grace period, until no partition has arrived for this long.
+constexpr DurationMs kShortPollPeriod{1'000};
 
 std::int32_t clamp_to_int32(std::int64_t value) {
   return static_cast<std::int32_t>(std::clamp<std::int64_t>(value, 0, INT32_MAX));
@@ -77,9 +80,12 @@ void ReplicaFetcher::apply(const Update& update) {
     failures_ = 0;
     retry_at_ = MonotonicNs{0};
   }
+  const MonotonicNs now = context_.clock.monotonic();
+  if (!update.assigned.empty() && now < short_polls_until_) short_polls_until_ = now + to_ns(kShortPollPeriod);
   if (request_ == Request::none) return advance();
   if (request_ != Request::long_poll || update.assigned.empty() || timer_ != 0) return;
-  set_timer(context_.clock.monotonic() + to_ns(kLongPollGrace), [this] {
+  set_timer(now + to_ns(kLongPollGrace), [this] {
+    short_polls_until_ = context_.clock.monotonic() + to_ns(kShortPollPeriod);
     disconnect();
     advance();
   });
@@ -114,7 +120,8 @@ void ReplicaFetcher::fetch(MonotonicNs now) {
   // and a stream of new partitions cannot keep the others from making progress.
   const bool is_full = session_.is_next_request_full();
   if (is_full && !is_session_declined_) wait = DurationMs{0};
-  request_ = wait > DurationMs{0} ? Request::long_poll : Request::immediate;
+  if (now < short_polls_until_ && !is_session_declined_) wait = std::min(wait, kLongPollGrace);
+  request_ = wait > kLongPollGrace ? Request::long_poll : Request::immediate;
 
   const std::int16_t version = replica_fetch_version(target_.metadata_version);
   protocol::FetchRequest request{

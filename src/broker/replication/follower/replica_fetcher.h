@@ -90,6 +90,7 @@ class ReplicaFetcher {
   int session_errors_ = 0;            // since the last incremental request that succeeded
   bool has_logged_failure_ = false;
   MonotonicNs retry_at_{0};
+  MonotonicNs short_polls_until_{0};
   TimerId timer_ = 0;
   std::uint64_t timer_generation_ = 0;  // a cancelled timer may run all the same
 

@@ -233,6 +233,26 @@ TEST_F(ReplicaFetchersTest, ANewPartitionDoesNotWaitForALongPoll) {
   EXPECT_EQ(request().max_wait_ms, 0);
 }
 
+TEST_F(ReplicaFetchersTest, ASeriesOfNewPartitionsReplacesTheSessionOnce) {
+  follow();
+  respond({});
+  set_partition(1, led_by(2, 0));
+  publish();
+  pass(DurationMs{10});
+  respond({});
+  for (int partition = 2; partition < 5; ++partition) {
+    EXPECT_EQ(request().max_wait_ms, 10);
+    set_partition(partition, led_by(2, 0));
+    publish();
+    pass(DurationMs{900});
+    respond({});
+    EXPECT_EQ(named(), std::to_string(partition) + "@0/-1");
+  }
+  pass(DurationMs{100});
+  respond({});
+  EXPECT_EQ(request().max_wait_ms, 500);
+}
+
 TEST_F(ReplicaFetchersTest, ALeaderWithoutSessionsGetsLongPollsInFairOrder) {
   follow(2);
   send_response(
