@@ -26,6 +26,7 @@ constexpr std::int32_t kRecords = 5;
 
 // The logs a and b in /d0. One idempotent producer has written to each, and the unflushed records have a new epoch.
 void add_written_logs(ManagerParts& parts) {
+  parts.world.memory->sync_everything();  // the names of the log directories
   parts.pending.assign({});
   for (const char* topic : {"a", "b"}) {
     const std::shared_ptr<PartitionLog> log = parts.add_log(topic);
