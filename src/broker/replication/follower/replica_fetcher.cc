@@ -14,8 +14,8 @@ namespace {
 // How long a new partition waits for the fetch under way. A busy leader responds sooner; an idle one holds the request
 // for replica.fetch.wait.max.ms, and writes with acks=all would wait that long.
 constexpr DurationMs kLongPollGrace{10};
-// Abandoning a long poll costs a new session, which lists every partition. So the fetches after it wait no longer than
-// the grace period, until no partition has arrived for this long.
+// After a long poll was overtaken, fetches wait no longer than the grace period, until no partition has arrived for
+// this long. So a series of new partitions needs one further connection, and not one each.
 constexpr DurationMs kShortPollPeriod{1'000};
 
 std::int32_t clamp_to_int32(std::int64_t value) {
@@ -84,11 +84,26 @@ void ReplicaFetcher::apply(const Update& update) {
   if (!update.assigned.empty() && now < short_polls_until_) short_polls_until_ = now + to_ns(kShortPollPeriod);
   if (request_ == Request::none) return advance();
   if (request_ != Request::long_poll || update.assigned.empty() || timer_ != 0) return;
-  set_timer(now + to_ns(kLongPollGrace), [this] {
-    short_polls_until_ = context_.clock.monotonic() + to_ns(kShortPollPeriod);
+  set_timer(now + to_ns(kLongPollGrace), [this] { overtake_long_poll(); });
+}
+
+// The session goes on if it can, because a new one lists every partition.
+void ReplicaFetcher::overtake_long_poll() {
+  short_polls_until_ = context_.clock.monotonic() + to_ns(kShortPollPeriod);
+  if (overtaken_ || session_.is_next_request_full()) {
     disconnect();
-    advance();
-  });
+  } else {
+    overtaken_ = std::move(connection_);
+    request_ = Request::none;
+  }
+  advance();
+}
+
+// A leader rejects the long poll if the next request has come first. Otherwise it has counted the response as
+// delivered, and only a new session repeats the offsets in it.
+void ReplicaFetcher::on_overtaken(const Result<protocol::Reply<protocol::FetchResponse>>& reply) {
+  if (!reply || !reply->message.responses.empty()) session_.reset();
+  overtaken_.reset();
 }
 
 void ReplicaFetcher::advance() {
@@ -136,8 +151,11 @@ void ReplicaFetcher::fetch(MonotonicNs now) {
   }
   session_.fill(request);
   counters_.fetches.fetch_add(1, std::memory_order_relaxed);
+  const auto on_reply = [this, is_full, sent_on = &connection()](const auto& reply) {
+    sent_on == overtaken_.get() ? on_overtaken(reply) : on_fetched(reply, is_full);
+  };
   protocol::call<protocol::FetchResponse>(connection(), request, version, wait + config.replica_socket_timeout_ms,
-                                          [this, is_full](const auto& reply) { on_fetched(reply, is_full); });
+                                          on_reply);
 }
 
 void ReplicaFetcher::on_fetched(const Result<protocol::Reply<protocol::FetchResponse>>& reply, bool was_full) {
@@ -218,6 +236,7 @@ protocol::ClientConnection& ReplicaFetcher::connection() {
 void ReplicaFetcher::disconnect() {
   cancel_timer();
   connection_.reset();
+  overtaken_.reset();
   request_ = Request::none;
   session_.reset();
   is_session_declined_ = false;

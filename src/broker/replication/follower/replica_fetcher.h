@@ -1,7 +1,8 @@
 // Fetches a set of partitions from one leader, on a loop and a connection of its own.
 //
 // One request is under way at a time. Its records are appended on the loop, straight from the response's frame, and the
-// next request follows at once, because its fetch offsets are what acknowledges those records.
+// next request follows at once, because its fetch offsets are what acknowledges those records. Only a new
+// partition does not wait: the session's next request then overtakes the long poll on a second connection.
 //
 // Thread safety: the public methods are safe for all threads except the loop.
 #pragma once
@@ -58,6 +59,8 @@ class ReplicaFetcher {
   void advance();
   void fetch(MonotonicNs now);
   void on_fetched(const Result<protocol::Reply<protocol::FetchResponse>>& reply, bool was_full);
+  void overtake_long_poll();
+  void on_overtaken(const Result<protocol::Reply<protocol::FetchResponse>>& reply);
   void list_offsets(const std::vector<FollowerAssignment>& partitions, std::int64_t timestamp,
                     std::function<void(const Offsets&)> then);
   void find_leader_bounds(const std::vector<FollowerAssignment>& partitions);
@@ -81,6 +84,7 @@ class ReplicaFetcher {
 
   // These are used on the loop only.
   std::unique_ptr<protocol::ClientConnection> connection_;
+  std::unique_ptr<protocol::ClientConnection> overtaken_;  // stays open until its long poll has ended
   FetchSessionClient session_;
   FollowedPartitions partitions_;
   Target target_;

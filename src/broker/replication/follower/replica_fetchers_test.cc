@@ -228,17 +228,38 @@ TEST_F(ReplicaFetchersTest, ANewPartitionDoesNotWaitForALongPoll) {
   set_partition(1, led_by(2, 0));
   publish();
   pass(DurationMs{10});
-  EXPECT_EQ(named(), "0@0/-1 1@0/-1");
-  EXPECT_EQ(request().session_id, kSessionId) << "closes the old session";
-  EXPECT_EQ(request().max_wait_ms, 0);
+  ASSERT_EQ(network.outstanding[2].size(), 2U);
+  const std::int32_t overtaken_epoch = request().session_epoch;
+  send_response(protocol::FetchResponse{.error_code = ErrorCode::INVALID_FETCH_SESSION_EPOCH});
+  EXPECT_EQ(named(), "1@0/-1");
+  EXPECT_EQ(request().session_epoch, overtaken_epoch + 1);
+  respond({});
+  EXPECT_EQ(request().session_epoch, overtaken_epoch + 2);
 }
 
-TEST_F(ReplicaFetchersTest, ASeriesOfNewPartitionsReplacesTheSessionOnce) {
+TEST_F(ReplicaFetchersTest, AnOvertakenLongPollWithNewsOrWithoutAResponseReplacesTheSession) {
+  follow();
+  respond({});
+  for (const int partition : {1, 2}) {
+    set_partition(partition, led_by(2, 0));
+    publish();
+    pass(DurationMs{10});
+    partition == 1 ? respond({records({batch(0, 5)}, 1)}) : fail_request();
+    EXPECT_EQ(log().log_end_offset(), Offset{0});
+    respond({});
+    EXPECT_EQ(request().session_epoch, 0);
+    pass(DurationMs{1'000});
+    respond({});
+  }
+}
+
+TEST_F(ReplicaFetchersTest, ASeriesOfNewPartitionsOvertakesOneLongPoll) {
   follow();
   respond({});
   set_partition(1, led_by(2, 0));
   publish();
   pass(DurationMs{10});
+  respond({});
   respond({});
   for (int partition = 2; partition < 5; ++partition) {
     EXPECT_EQ(request().max_wait_ms, 10);
