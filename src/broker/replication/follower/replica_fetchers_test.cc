@@ -259,7 +259,7 @@ TEST_F(ReplicaFetchersTest, ASeriesOfNewPartitionsOvertakesOneLongPoll) {
   set_partition(1, led_by(2, 0));
   publish();
   pass(DurationMs{10});
-  respond({});
+  send_response(protocol::FetchResponse{.session_id = kSessionId});
   respond({});
   for (int partition = 2; partition < 5; ++partition) {
     EXPECT_EQ(request().max_wait_ms, 10);
