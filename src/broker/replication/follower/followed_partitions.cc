@@ -45,12 +45,14 @@ void FollowedPartitions::activate(Follower& follower) {
   // A repair closes the log, and opens it as another object.
   if (follower.log && follower.log->partition()->check_replica(-1) == protocol::ErrorCode::NOT_LEADER_OR_FOLLOWER) {
     follower.log.reset();
-    session_.reset();
+    follower.has_lost_log = true;
   }
   if (!follower.log) {
     // PartitionTable has logged why a log is missing.
     std::shared_ptr<Partition> partition = context_.partitions.find(follower.key.topic_id, follower.key.partition);
     if (!partition) return retry(follower, Retry::quickly, FollowerState::failed, "this broker has no open log for it");
+    // The leader must repeat its offsets for the new log. A deleted log never comes here, and costs no new session.
+    if (std::exchange(follower.has_lost_log, false)) session_.reset();
     follower.log.emplace(context_, counters_, std::move(partition), leader_, follower.status.leader_epoch);
     if (const Result<void> prepared = follower.log->prepare(); !prepared) {
       follower.log.reset();

@@ -70,6 +70,7 @@ class FollowedPartitions {
     std::uint64_t last_served = 0;  // orders the partitions by when they last got records
     int failures = 0;               // in a row
     bool has_logged_problem = false;
+    bool has_lost_log = false;  // it was closed for a repair or a deletion, and no other has taken its place
   };
   enum class Retry : std::uint8_t { quickly, after_backoff };
 

@@ -274,6 +274,18 @@ TEST_F(ReplicaFetchersTest, ASeriesOfNewPartitionsOvertakesOneLongPoll) {
   EXPECT_EQ(request().max_wait_ms, 500);
 }
 
+TEST_F(ReplicaFetchersTest, AClosedLogReplacesTheSessionOnlyWhenAnotherTakesItsPlace) {
+  follow(2);
+  const TopicPartition name{"t", PartitionId{0}};
+  table->withdraw(name);
+  respond({});
+  EXPECT_EQ(named(), "-0");
+  table->review(name, image);
+  pass(DurationMs{1'000});
+  respond({});
+  EXPECT_EQ(request().session_epoch, 0);
+}
+
 TEST_F(ReplicaFetchersTest, ALeaderWithoutSessionsGetsLongPollsInFairOrder) {
   follow(2);
   send_response(
