@@ -6,7 +6,8 @@
 //
 // Sending comes first. So a client that does not read its responses is not read from, and a request that the queue
 // holds back starts only when the responses before it are in the socket. A response that the handler does not give at
-// once leaves at the end of its loop iteration, and small ones share a system call.
+// once leaves at the end of its loop iteration, or in its next turn if the connection is in the backlog. Small
+// responses share a system call.
 #pragma once
 
 #include <cstddef>

@@ -108,7 +108,9 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
     Exchange& exchange = call_.exchange();
     Executor& loop = exchange.loop();
     const bool has_no_response = call_.acks() == ProduceCall::kAcksNone;
-    const auto waits_for_disk = [](const ValidBatch& batch) { return batch.partition().has_queued_appends(); };
+    const auto waits_for_disk = [](const ValidBatch& batch) {
+      return batch.partition().append_may_wait(ByteCount{std::ssize(batch.validated.batch)});
+    };
     const bool allows_pipelining = may_start_next_request() && std::ranges::none_of(batches_, waits_for_disk);
 
     context_.gatherer.add(loop, {.batches = batches_,

@@ -11,6 +11,7 @@
 #include "broker/groups/coordinator.h"
 #include "broker/metadata/controller/cluster/draft.h"
 #include "broker/metadata/metadata_source.h"
+#include "broker/metadata/observer/image_loader.h"
 #include "broker/replication/partition_table.h"
 #include "broker/share_fetch/manager.h"
 #include "broker/share_state/coordinator.h"
@@ -65,9 +66,22 @@ TEST(ReleasedListeners, ADraftShowsTheWholeImage) {
   const Config config;
   const Image base{.next_producer_id = 7};
   metadata::cluster::Draft draft(config, base);
+  EXPECT_EQ(&draft.image(), &base);
   draft.add(metadata::TopicRecord{"t", Uuid{1, 1}});
-  EXPECT_NE(draft.image().topic("t"), nullptr);
   EXPECT_EQ(draft.image().next_producer_id, 7);
+  const metadata::TopicState* const first = draft.image().topic("t").get();
+  ASSERT_NE(first, nullptr);
+  draft.add(metadata::TopicRecord{"u", Uuid{1, 2}});
+  EXPECT_NE(draft.image().topic("u"), nullptr);
+  EXPECT_EQ(draft.image().topic("t").get(), first);
+}
+
+TEST(ReleasedListeners, AnImageLoaderCanBeCopied) {
+  const metadata::ImageLoader original(Image{.next_offset = Offset{5}, .next_producer_id = 7});
+  metadata::ImageLoader copy;
+  copy = original;
+  EXPECT_EQ(copy.end_offset(), Offset{5});
+  EXPECT_EQ(copy.image()->next_producer_id, 7);
 }
 
 TEST(ReleasedListeners, AQuotaTableCanBePublished) {

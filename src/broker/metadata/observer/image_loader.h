@@ -27,6 +27,9 @@ class ImageLoader {
   ImageLoader(ImageLoader&&) noexcept;
   ImageLoader& operator=(ImageLoader&&) noexcept;
   ~ImageLoader();
+  // For released programs (compat/).
+  ImageLoader(const ImageLoader& other);
+  ImageLoader& operator=(const ImageLoader& other);
 
   // `batch` must start at end_offset(). Errors: unsupported for an unknown record or feature level; corrupt.
   Result<void> apply(const record::BatchView& batch, std::string_view where);

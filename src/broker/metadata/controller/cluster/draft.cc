@@ -51,7 +51,7 @@ void Draft::add(MetadataRecord record) {
     apply_changes(with_changed_brokers_->features, delta.features);
     apply_changes(with_changed_brokers_->brokers, delta.brokers);
   }
-  copy_.reset();
+  if (copy_) CHECK(copy_->apply(record).has_value(), "a copy of the image rejects what the image accepts");
   changes_.records.push_back(std::move(record));
 }
 

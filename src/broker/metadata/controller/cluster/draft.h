@@ -69,7 +69,7 @@ class Draft {
   const Image& base_;
   DeltaBuilder delta_;
   std::optional<Image> with_changed_brokers_;  // absent until a record changes a broker or a feature
-  mutable std::optional<Image> copy_;          // for image()
+  mutable std::optional<ImageBuilder> copy_;   // absent until image() needs it
   std::map<Uuid, ElectionSettings> settings_;
   Changes changes_;
 };
