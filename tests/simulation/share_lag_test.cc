@@ -33,7 +33,7 @@ class ClusterShareLag : public testing::Test {
   }
 
   void ask() {
-    groups::share::find_end_offsets(cluster_->machine(kAsker).broker()->groups().share_admin(), {kLocal, kRemote},
+    groups::share::query_end_offsets(cluster_->machine(kAsker).broker()->groups().share_admin(), {kLocal, kRemote},
                                     [this](const EndOffsets& offsets) { found_ = offsets; });
   }
   bool is_done_within(DurationMs timeout) {

@@ -50,8 +50,8 @@ void submit_alteration(const AlterationDependencies& deps, const Exchange& excha
           configs::apply_logger_changes(deps.env.logger, resources[i].changes);
         }
       }
-      const bool is_tls = refusal.code == ErrorCode::NONE && concerns_tls(deps.env.config, resources[i]);
-      if (is_tls) refusal = check_tls_alteration(deps.env.config, deps.tls, image, outcomes[i].records);
+      const bool is_tls = refusal.code == ErrorCode::NONE && alters_tls_settings(deps.env.config, resources[i]);
+      if (is_tls) refusal = validate_tls_alteration(deps.env.config, deps.tls, image, outcomes[i].records);
       if (refusal.code != ErrorCode::NONE || commit == Commit::no) continue;
       reloads_tls = reloads_tls || is_tls;
       for (metadata::ConfigRecord& record : outcomes[i].records) {

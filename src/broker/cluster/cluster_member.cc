@@ -173,17 +173,17 @@ void ClusterMember::apply(const metadata::ImageChange& change) {
                                             "touch with the controller. Give each broker its own node.id",
                                             us)});
   }
-  if (const Result<void> safe = cluster_watch_.check_change(change); !safe) return fail(safe.error());
+  if (const Result<void> safe = cluster_watch_.check_image_change(change); !safe) return fail(safe.error());
   broker().security().apply(change);
   apply_dynamic_settings(change.before, *change.after);
   quotas_->apply(change);
-  update_partitions(change);
+  apply_to_partitions(change);
   isr_manager_->apply(change);
   fetchers_->apply(change);
   control_loop_->post([this, image = after, delta = change.delta, withheld = broker().partitions().withheld()] {
     assigner_.apply(image, delta, withheld);
   });
-  update_coordinators(change);
+  apply_to_coordinators(change);
   unfence_when_recovered();
 }
 

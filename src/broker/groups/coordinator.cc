@@ -194,7 +194,7 @@ void delete_group(const share::AdminDependencies& deps, const std::shared_ptr<Gr
   });
   if (error != ErrorCode::NONE) return done(error);
   if (!is_share_group) return delete_group_records(*shards, deps.env.logger, id, std::move(done));
-  share::delete_group_state(
+  share::delete_persisted_state(
       deps, id,
       [&logger = deps.env.logger, weak = std::weak_ptr(shards), id, done = std::move(done)](ErrorCode result) {
         if (result != ErrorCode::NONE) return done(result);
@@ -267,7 +267,7 @@ Coordinator::Coordinator(const ServiceEnvironment& env, ClusterRole& role, const
     : env_(env),
       role_(role),
       features_(env, role),
-      environment_(make_group_environment(env, role, share_coordinator.persister())),
+      environment_(make_shard_environment(env, role, share_coordinator.persister())),
       deleted_topics_(std::make_shared<DeletedTopics>()),
       shards_(make_group_runtime(env, partitions, flusher, environment_)),
       share_admin_(new share::AdminDependencies{env, role, partitions, *shards_, share_coordinator}) {

@@ -1,6 +1,6 @@
 // The parts of a broker that consumer, share and streams groups use.
 //
-// All shards share one Environment of each type, which must outlive them. of() registers the metrics of its type of
+// All shards share one Environment of each type, which must outlive them. create() registers the metrics of its type of
 // group, so call it once per broker. Thread safety: everything that an Environment refers to is safe for all threads.
 #pragma once
 
@@ -31,7 +31,7 @@ namespace cordwood::broker::groups::consumer {
 class RegexResolver;
 
 struct Environment {
-  static Environment of(const ServiceEnvironment& env);
+  static Environment create(const ServiceEnvironment& env);
   // For released programs (compat/).
   static Environment of(Broker& broker);
 
@@ -49,7 +49,7 @@ struct Environment {
 namespace cordwood::broker::groups::share {
 
 struct Environment {
-  static Environment of(const ServiceEnvironment& env, const ClusterRole& role, share_state::Persister& persister);
+  static Environment create(const ServiceEnvironment& env, const ClusterRole& role, share_state::Persister& persister);
   // For released programs (compat/).
   static Environment of(Broker& broker);
 
@@ -67,7 +67,7 @@ struct Environment {
 namespace cordwood::broker::groups::streams {
 
 struct Environment {
-  static Environment of(const ServiceEnvironment& env);
+  static Environment create(const ServiceEnvironment& env);
   // For released programs (compat/).
   static Environment of(Broker& broker);
 

@@ -25,7 +25,7 @@ bool is_allowed_by_settings(const Config& config, GroupFeature feature) {
 
 }  // namespace
 
-void RaisableFeatures::reload(const ClusterRole& role) {
+void RaisableFeatures::load_from(const ClusterRole& role) {
   for (const GroupFeature feature : {GroupFeature::share, GroupFeature::streams}) {
     is_raisable_[static_cast<std::size_t>(feature)] = role.may_raise_at_first_use(name_of_feature(feature));
   }
@@ -37,12 +37,12 @@ void RaisableFeatures::on_image(const metadata::Image& before, const metadata::I
   }
 }
 
-bool is_enabled(const Config& config, const metadata::Image& image, GroupFeature feature) {
+bool is_feature_enabled(const Config& config, const metadata::Image& image, GroupFeature feature) {
   return is_allowed_by_settings(config, feature) && image.feature(name_of_feature(feature)) >= 1;
 }
 
 bool FeatureGate::is_enabled(GroupFeature feature) const {
-  return groups::is_enabled(env_.config, *env_.image(), feature);
+  return groups::is_feature_enabled(env_.config, *env_.image(), feature);
 }
 
 bool FeatureGate::is_available(GroupFeature feature) const {

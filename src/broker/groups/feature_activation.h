@@ -35,7 +35,7 @@ class RaisableFeatures {
   void remove(GroupFeature feature) { is_raisable_[static_cast<std::size_t>(feature)] = false; }
 
   // It may wait for the disk.
-  void reload(const ClusterRole& role);
+  void load_from(const ClusterRole& role);
   // For released programs (compat/).
   void reload(Broker& broker);
   // Removes the features whose level was lowered.
@@ -46,7 +46,7 @@ class RaisableFeatures {
 };
 
 // Whether the finalized feature level and the broker's settings allow requests of this group type.
-bool is_enabled(const Config& config, const metadata::Image& image, GroupFeature feature);
+bool is_feature_enabled(const Config& config, const metadata::Image& image, GroupFeature feature);
 
 // The group coordinator owns it. No method waits unless it says so.
 class FeatureGate {
@@ -54,7 +54,7 @@ class FeatureGate {
   FeatureGate(const ServiceEnvironment& env, ClusterRole& role) : env_(env), role_(role) {}
 
   // Call it at startup and after an UpdateFeatures request on a single node. It may wait for the disk.
-  void reload() { raisable_.reload(role_); }
+  void reload() { raisable_.load_from(role_); }
   RaisableFeatures& raisable() { return raisable_; }
 
   bool is_enabled(GroupFeature feature) const;

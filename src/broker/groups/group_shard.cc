@@ -12,7 +12,7 @@ namespace cordwood::broker::groups {
 
 using protocol::ErrorCode;
 
-std::shared_ptr<GroupEnvironment> make_group_environment(const ServiceEnvironment& env, const ClusterRole& role,
+std::shared_ptr<GroupEnvironment> make_shard_environment(const ServiceEnvironment& env, const ClusterRole& role,
                                                          share_state::Persister& persister) {
   const ClassicSettings classic{env.config.group_initial_rebalance_delay_ms,
                                 static_cast<std::size_t>(env.config.group_max_size)};
@@ -21,10 +21,10 @@ std::shared_ptr<GroupEnvironment> make_group_environment(const ServiceEnvironmen
       .random = env.random,
       .logger = env.logger,
       .classic = classic,
-      .consumer = consumer::Environment::of(env),
+      .consumer = consumer::Environment::create(env),
       .is_cluster_member = role.can_fail_over(),
-      .share = share::Environment::of(env, role, persister),
-      .streams = streams::Environment::of(env),
+      .share = share::Environment::create(env, role, persister),
+      .streams = streams::Environment::create(env),
   });
   return environment;
 }

@@ -58,7 +58,7 @@ struct GroupEnvironment {
   share::Environment share{consumer.config, clock, logger, consumer.image, nullptr, consumer.rebalances};
   streams::Environment streams{consumer.config, clock, logger, consumer.image, consumer.rebalances};
 };
-std::shared_ptr<GroupEnvironment> make_group_environment(const ServiceEnvironment& env, const ClusterRole& role,
+std::shared_ptr<GroupEnvironment> make_shard_environment(const ServiceEnvironment& env, const ClusterRole& role,
                                                          share_state::Persister& persister);
 // For released programs (compat/).
 std::shared_ptr<GroupEnvironment> make_group_environment(Broker& broker);

@@ -74,7 +74,7 @@ void handle_init_producer_id(Broker& broker, Exchange exchange) {
   if (request.transactional_id) return init_transactional_producer(broker, std::move(exchange), std::move(request));
   // std::function wants to be copied, an exchange must not be.
   auto waiting = std::make_shared<Exchange>(std::move(exchange));
-  transactions::allocate_timely_producer_id(broker.service_environment(), broker.cluster_role(), broker.producer_ids(),
+  transactions::allocate_producer_id_in_time(broker.service_environment(), broker.cluster_role(), broker.producer_ids(),
                                             [waiting](std::optional<ProducerId> id) {
     InitProducerIdResponse answer;
     if (id) {

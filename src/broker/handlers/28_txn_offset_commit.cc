@@ -27,7 +27,7 @@ void handle_txn_offset_commit(Broker& broker, Exchange exchange) {
   const auto waiting = std::make_shared<Exchange>(std::move(exchange));
   const groups::Caller caller{.version = waiting->version(),
                               .may_use_topic = authorized_topics(*waiting, Operation::read)};
-  groups::commit_in_transaction(
+  groups::commit_transactional_offsets(
       {broker.service_environment(), broker.partitions(), broker.groups().runtime(), broker.verification_channel()},
       request, caller, [waiting](const Response& response) { waiting->answer(response); });
 }

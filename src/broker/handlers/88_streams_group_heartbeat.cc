@@ -44,7 +44,7 @@ void respond_to_streams_heartbeat(Broker& broker, Exchange& exchange, streams::H
   if (result.incomplete_topology) {
     const DurationMs retry_backoff{std::int64_t{2} * result.response.heartbeat_interval_ms};
     streams::extend_status(result.response, streams::StatusCode::missing_internal_topics,
-                           broker.groups().streams_topic_creator().create(
+                           broker.groups().streams_topic_creator().start_creating(
                                broker.clock(), broker.cluster_role(), broker.security().quotas(), exchange,
                                result.incomplete_topology->missing_topics, retry_backoff));
   }

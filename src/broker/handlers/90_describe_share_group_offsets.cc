@@ -63,7 +63,7 @@ class ShareOffsetsCall : public std::enable_shared_from_this<ShareOffsetsCall> {
       if (request_.groups.size() == 1) return next();
       broker_.request_worker().post(next);
     };
-    groups::share::describe_offsets(broker_.groups().share_admin(), query, std::move(finish));
+    groups::share::describe_start_offsets(broker_.groups().share_admin(), query, std::move(finish));
   }
 
   ErrorCode check_group(const std::string& group_id) const {

@@ -86,10 +86,10 @@ void handle_alter_share_group_offsets(Broker& broker, Exchange exchange) {
   };
   // A request that cannot create a group is no first use.
   if (request.group_id.empty() || request.topics.empty())
-    return groups::share::alter_offsets(broker.groups().share_admin(), request, respond);
+    return groups::share::alter_start_offsets(broker.groups().share_admin(), request, respond);
   broker.groups().features().enable_on_first_use(
       groups::GroupFeature::share, [&broker, waiting, respond, request = std::move(request)](bool is_enabled) {
-        if (is_enabled) return groups::share::alter_offsets(broker.groups().share_admin(), request, respond);
+        if (is_enabled) return groups::share::alter_start_offsets(broker.groups().share_admin(), request, respond);
         reject_share_alteration(*waiting, broker.groups().features().first_use_error(groups::GroupFeature::share));
       });
 }

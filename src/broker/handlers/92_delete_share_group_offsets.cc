@@ -45,8 +45,8 @@ void handle_delete_share_group_offsets(Broker& broker, Exchange exchange) {
     }
     waiting->answer(response);
   };
-  if (is_denied) return groups::share::check_offset_deletion(broker.groups().share_admin(), request, respond);
-  groups::share::delete_offsets(broker.groups().share_admin(), request, respond);
+  if (is_denied) return groups::share::check_start_offset_deletion(broker.groups().share_admin(), request, respond);
+  groups::share::delete_start_offsets(broker.groups().share_admin(), request, respond);
 }
 
 }  // namespace cordwood::broker

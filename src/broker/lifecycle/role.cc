@@ -78,12 +78,12 @@ void Role::apply_dynamic_settings(const metadata::Image& before, const metadata:
   broker_.log_mover().set_max_rate(log_move_rate(config, after));
 }
 
-void Role::update_partitions(const metadata::ImageChange& change) const {
+void Role::apply_to_partitions(const metadata::ImageChange& change) const {
   broker_.partitions().apply(change);
   broker_.logs().cleaner().reconfigure(configs::make_cleaner_options(broker_.config(), *change.after));
 }
 
-void Role::update_coordinators(const metadata::ImageChange& change) const {
+void Role::apply_to_coordinators(const metadata::ImageChange& change) const {
   broker_.share_coordinator().apply(change);
   broker_.share_partitions().apply(change);
   broker_.groups().apply(change);

@@ -66,8 +66,8 @@ class Role {
 
   // The steps of applying an image, in this order.
   void apply_dynamic_settings(const metadata::Image& before, const metadata::Image& after) const;
-  void update_partitions(const metadata::ImageChange& change) const;
-  void update_coordinators(const metadata::ImageChange& change) const;
+  void apply_to_partitions(const metadata::ImageChange& change) const;
+  void apply_to_coordinators(const metadata::ImageChange& change) const;
   // For released programs (compat/).
   void update_partitions(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) const;
   void update_coordinators(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) const;

@@ -66,8 +66,8 @@ Result<void> SingleNode::start(Broker::StartOptions options) {
 void SingleNode::apply(const metadata::ImageChange& change) {
   broker().security().apply(change);
   apply_dynamic_settings(change.before, *change.after);
-  if (partitions_follow_) update_partitions(change);
-  if (coordinators_follow_) update_coordinators(change);
+  if (partitions_follow_) apply_to_partitions(change);
+  if (coordinators_follow_) apply_to_coordinators(change);
 }
 
 Result<void> SingleNode::load_logs(Broker::StartOptions options) {
@@ -77,7 +77,7 @@ Result<void> SingleNode::load_logs(Broker::StartOptions options) {
   TRY(broker().logs().load(std::move(callbacks)));
   const std::int64_t first_unused_id = survey_producers(broker().logs(), *broker().environment().fs,
                                                         *controller_->image(), broker().transactions().loaded_epochs());
-  skip_producer_ids_below(*cluster_role_, broker().producer_ids(), first_unused_id);
+  skip_used_producer_ids(*cluster_role_, broker().producer_ids(), first_unused_id);
   // The controller's thread is also told of logs that load late, so the two cannot overlap.
   controller_->run_between_changes(
       [this](const metadata::Image&) { broker().partitions().begin_with(controller_->image()); });
@@ -87,7 +87,7 @@ Result<void> SingleNode::load_logs(Broker::StartOptions options) {
 
 void SingleNode::log_loaded_late(const TopicPartition& partition) {
   if (const std::shared_ptr<storage::PartitionLog> log = broker().logs().find(partition)) {
-    skip_producer_ids_below(*cluster_role_, broker().producer_ids(),
+    skip_used_producer_ids(*cluster_role_, broker().producer_ids(),
                             survey_producers(*log, broker().transactions().loaded_epochs()));
   }
   broker().log_mover().log_loaded(partition);

@@ -63,7 +63,7 @@ Result<void> ClusterWatch::check_first(const metadata::Image& image) {
   return conclude(findings);
 }
 
-Result<void> ClusterWatch::check_change(const metadata::ImageChange& change) {
+Result<void> ClusterWatch::check_image_change(const metadata::ImageChange& change) {
   const metadata::Image part = touched_part(change);
   Findings findings;
   check_tiered_replicas(find_tiered_topics(*environment_.fs, {}, &part), part, config_.node_id, findings);

@@ -23,7 +23,7 @@ class ClusterWatch {
   // Both fail if the broker could lose records by applying the image. They log a warning for each kind of state that
   // the broker does not honour, when it first appears. check_first() also reads the log directories.
   Result<void> check_first(const metadata::Image& image);
-  Result<void> check_change(const metadata::ImageChange& change);
+  Result<void> check_image_change(const metadata::ImageChange& change);
   // For released programs (compat/).
   Result<void> check_change(const metadata::Image& before, const metadata::Image& after);
 

@@ -9,14 +9,14 @@
 
 namespace cordwood::broker {
 
-bool concerns_tls(const Config& config, const configs::ResourceChange& resource) {
+bool alters_tls_settings(const Config& config, const configs::ResourceChange& resource) {
   if (resource.type != static_cast<std::int8_t>(metadata::ResourceType::broker) || resource.name.empty()) return false;
   return std::ranges::any_of(config.listeners, protocol::uses_tls, configs::security_protocol_of) ||
          (configs::connects_to_other_nodes(config) &&
           uses_tls(configs::security_protocol_of(config.controller_listener)));
 }
 
-metadata::Refusal check_tls_alteration(const Config& config, const ListenerTls& tls, const metadata::Image& image,
+metadata::Refusal validate_tls_alteration(const Config& config, const ListenerTls& tls, const metadata::Image& image,
                                        const std::vector<metadata::ConfigRecord>& records) {
   const metadata::ConfigResource all{metadata::ResourceType::broker, ""};
   const metadata::ConfigResource own{metadata::ResourceType::broker, std::to_string(config.node_id.value)};

@@ -216,7 +216,7 @@ class DelayedShareRequest final : public DelayedOperation {
 
 }  // namespace
 
-void run_share_request(Manager& manager, Exchange exchange, ShareRequest request, ShareResponder respond) {
+void start_share_request(Manager& manager, Exchange exchange, ShareRequest request, ShareResponder respond) {
   make_shared_reused<DelayedShareRequest>(manager, std::move(exchange), std::move(request), std::move(respond))->run();
 }
 

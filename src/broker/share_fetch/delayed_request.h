@@ -5,7 +5,7 @@
 //   3. Charges the fetch quota, acquires the records and responds, all in one step of the event loop.
 //
 // A request that is throttled, overtaken or disconnected therefore holds no records, and uses up no delivery attempt.
-// Call run_share_request() on the event loop of the connection.
+// Call start_share_request() on the event loop of the connection.
 #pragma once
 
 #include <cstdint>
@@ -41,7 +41,7 @@ struct ShareRequest {
 using ShareResponder = std::function<void(Exchange&, ShareRequest&)>;
 
 // The decoded request, which the acknowledgements point into, need not outlive the call.
-void run_share_request(Manager& manager, Exchange exchange, ShareRequest request, ShareResponder respond);
+void start_share_request(Manager& manager, Exchange exchange, ShareRequest request, ShareResponder respond);
 
 // For released programs (compat/).
 using RespondToShareRequest = void (*)(Broker&, Exchange&, ShareRequest&);

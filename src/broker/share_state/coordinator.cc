@@ -44,7 +44,7 @@ std::unique_ptr<StateRuntime> make_state_runtime(const ServiceEnvironment& env, 
     options.shard.compression.codec = static_cast<record::Codec>(codec);
   }
   const auto prune = [&env, &partitions, &failures](PartitionId partition, LeaderEpoch epoch, Offset offset) {
-    prune_log(env, partitions, failures, partition, epoch, offset);
+    prune_state_log(env, partitions, failures, partition, epoch, offset);
   };
   const StateShard::Dependencies context{
       .env = env,

@@ -38,7 +38,7 @@ Offset ReplayStart::offset() const {
   return std::ranges::min_element(first_needed_, {}, [](const auto& entry) { return entry.second; })->second;
 }
 
-void prune_log(const ServiceEnvironment& env, const PartitionTable& partitions, LogFailures& failures,
+void prune_state_log(const ServiceEnvironment& env, const PartitionTable& partitions, LogFailures& failures,
                PartitionId partition, LeaderEpoch epoch, Offset offset) {
   const std::shared_ptr<Partition> local = partitions.find(std::string(metadata::kShareGroupState), partition);
   if (!local || local->log()->log_start_offset() >= offset) return;

@@ -45,7 +45,7 @@ class ReplayStart {
 // Moves the log start offset of `partition` to `offset` on the I/O pool, if this broker still leads it in `epoch`. The
 // log is flushed first, so that no power cut keeps the deletion and loses the records that replace the deleted ones.
 // Retention then deletes the segments below the log start offset.
-void prune_log(const ServiceEnvironment& env, const PartitionTable& partitions, LogFailures& failures,
+void prune_state_log(const ServiceEnvironment& env, const PartitionTable& partitions, LogFailures& failures,
                PartitionId partition, LeaderEpoch epoch, Offset offset);
 
 // For released programs (compat/).

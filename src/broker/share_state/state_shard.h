@@ -32,7 +32,7 @@ class StateShard final : public coordinator::StateMachine {
   struct Dependencies {
     const ServiceEnvironment& env;
     metrics::Counter& writes;
-    std::function<void(PartitionId, LeaderEpoch, Offset)> prune;  // see prune_log()
+    std::function<void(PartitionId, LeaderEpoch, Offset)> prune;  // see prune_state_log()
     std::int32_t updates_per_snapshot = 0;
     DurationMs prune_interval;
     DurationMs cold_snapshot_interval;

@@ -47,7 +47,7 @@ std::int64_t survey_producers(storage::LogManager& logs, io::FileSystem& fs, con
 }
 
 // The allocator skips the ids even if the controller cannot write its record.
-void skip_producer_ids_below(ClusterRole& role, ProducerIdAllocator& allocator, std::int64_t first_unused) {
+void skip_used_producer_ids(ClusterRole& role, ProducerIdAllocator& allocator, std::int64_t first_unused) {
   if (role.reserve_producer_ids_below(first_unused)) allocator.skip_to(first_unused);
 }
 

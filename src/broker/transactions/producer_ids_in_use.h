@@ -34,7 +34,7 @@ std::int64_t survey_producers(storage::LogManager& logs, io::FileSystem& fs, con
 
 // Skips all ids below `first_unused`, unless other brokers hand out ids too. Does not wait for the controller. Any
 // thread.
-void skip_producer_ids_below(ClusterRole& role, ProducerIdAllocator& allocator, std::int64_t first_unused);
+void skip_used_producer_ids(ClusterRole& role, ProducerIdAllocator& allocator, std::int64_t first_unused);
 
 // For released programs (compat/). The first surveys every log and waits for the controller. The second surveys one.
 void skip_producer_ids_in_use(Broker& broker);

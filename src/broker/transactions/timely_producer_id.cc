@@ -24,7 +24,7 @@ struct ProducerIdWait {
 
 }  // namespace
 
-void allocate_timely_producer_id(const ServiceEnvironment& env, const ClusterRole& role, ProducerIdAllocator& allocator,
+void allocate_producer_id_in_time(const ServiceEnvironment& env, const ClusterRole& role, ProducerIdAllocator& allocator,
                                  std::function<void(std::optional<ProducerId>)> done) {
   const auto wait = std::make_shared<ProducerIdWait>();
   wait->done = std::move(done);

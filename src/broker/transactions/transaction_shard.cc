@@ -120,7 +120,7 @@ void TransactionShard::on_rolled_back(const std::string& transactional_id, Error
 
 void TransactionShard::allocate_producer_id(std::shared_ptr<PendingCommand> pending, Operation& operation) {
   operation.after_unlock([this, shared = shared_, shard = operation.shard(), pending = std::move(pending)] {
-    allocate_timely_producer_id(shared->env, shared->role, shared->producer_ids,
+    allocate_producer_id_in_time(shared->env, shared->role, shared->producer_ids,
                                 [this, shard, pending](std::optional<ProducerId> id) {
                                   if (!id)
                                     return pending->done(Reply::failure(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
@@ -200,7 +200,7 @@ void TransactionShard::on_loaded(Operation& operation) {
     if (transaction.is_completing()) markers_.start(id, transaction, operation);
   }
   // A restored or imported log may name producers that the metadata log does not know and that have written nothing.
-  if (first_unused > 0) skip_producer_ids_below(shared_->role, shared_->producer_ids, first_unused);
+  if (first_unused > 0) skip_used_producer_ids(shared_->role, shared_->producer_ids, first_unused);
   if (!unreadable_ids_.empty()) {
     shared_->env.logger.warn(
         "{} transactional ids, such as {}, were last written by a newer broker in a format that Cordwood cannot read. "

@@ -16,12 +16,12 @@ void PartitionTable::apply_image(const metadata::Image& before, const std::share
 }
 
 void Role::update_partitions(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) const {
-  update_partitions({before, after, metadata::compare_images(before, *after)});
+  apply_to_partitions({before, after, metadata::compare_images(before, *after)});
 }
 
 void Role::update_coordinators(const metadata::Image& before,
                                const std::shared_ptr<const metadata::Image>& after) const {
-  update_coordinators({before, after, metadata::compare_images(before, *after)});
+  apply_to_coordinators({before, after, metadata::compare_images(before, *after)});
 }
 
 void groups::Coordinator::on_image(const metadata::Image& before, const std::shared_ptr<const metadata::Image>& after) {
@@ -37,7 +37,7 @@ void share_fetch::Manager::on_image(const metadata::Image& before, const metadat
 }
 
 Result<void> preflight::ClusterWatch::check_change(const metadata::Image& before, const metadata::Image& after) {
-  return check_change(
+  return check_image_change(
       {before, std::make_shared<const metadata::Image>(after), metadata::compare_images(before, after)});
 }
 

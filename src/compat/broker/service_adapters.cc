@@ -41,12 +41,12 @@ coordinator::BrokerChannel::BrokerChannel(Broker& broker, const std::string& nam
 telemetry::ClientMetrics::ClientMetrics(Broker& broker) : ClientMetrics(broker.service_environment()) {}
 
 bool concerns_tls(const Broker& broker, const configs::ResourceChange& resource) {
-  return concerns_tls(broker.config(), resource);
+  return alters_tls_settings(broker.config(), resource);
 }
 
 metadata::Refusal check_tls_alteration(const Broker& broker, const metadata::Image& image,
                                        const std::vector<metadata::ConfigRecord>& records) {
-  return check_tls_alteration(broker.config(), broker.security().tls(), image, records);
+  return validate_tls_alteration(broker.config(), broker.security().tls(), image, records);
 }
 
 }  // namespace cordwood::broker

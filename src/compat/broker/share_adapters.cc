@@ -31,7 +31,7 @@ StateShard::StateShard(const ShardContext& context, PartitionId partition, Leade
                  partition, epoch) {}
 
 void prune_log(Broker& broker, PartitionId partition, LeaderEpoch epoch, Offset offset) {
-  prune_log(broker.service_environment(), broker.partitions(), broker.log_failures(), partition, epoch, offset);
+  prune_state_log(broker.service_environment(), broker.partitions(), broker.log_failures(), partition, epoch, offset);
 }
 
 }  // namespace cordwood::broker::share_state
@@ -55,11 +55,11 @@ SessionCache::SessionCache(const GroupPartitions::Environment& environment, std:
     : SessionCache(environment.broker.service_environment(), environment.factory, environment.metrics, max_sessions) {}
 
 void create_dead_letter_topic(Broker& broker, const std::string& name, std::function<void(const Status&)> done) {
-  create_dead_letter_topic(broker.cluster_role(), name, std::move(done));
+  request_dead_letter_topic(broker.cluster_role(), name, std::move(done));
 }
 
 void run_share_request(Broker& broker, Exchange exchange, ShareRequest request, RespondToShareRequest respond) {
-  run_share_request(broker.share_partitions(), std::move(exchange), std::move(request),
+  start_share_request(broker.share_partitions(), std::move(exchange), std::move(request),
                     [&broker, respond](Exchange& same, ShareRequest& served) { respond(broker, same, served); });
 }
 

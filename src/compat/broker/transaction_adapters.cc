@@ -64,7 +64,7 @@ RemoteVerifier::RemoteVerifier(Broker& broker, coordinator::BrokerClient& client
     : RemoteVerifier(broker.service_environment(), broker.control_loop(), client) {}
 
 void allocate_timely_producer_id(Broker& broker, std::function<void(std::optional<ProducerId>)> done) {
-  allocate_timely_producer_id(broker.service_environment(), broker.cluster_role(), broker.producer_ids(),
+  allocate_producer_id_in_time(broker.service_environment(), broker.cluster_role(), broker.producer_ids(),
                               std::move(done));
 }
 

@@ -29,7 +29,7 @@ struct GroupDeletion {
   protocol::ErrorCode error = protocol::ErrorCode::NONE;
   std::vector<StoreRecord> records;  // empty if there is an error
 };
-// For a share group, call share::delete_group_state() first.
+// For a share group, call share::delete_persisted_state() first.
 GroupDeletion decide_group_deletion(const GroupStore& store, const std::string& id);
 
 // Whether `offset` was committed for another topic than `current`, which is the topic of its name or null. Such an

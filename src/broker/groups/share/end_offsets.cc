@@ -129,7 +129,7 @@ void attempt_end_offsets(const std::shared_ptr<EndOffsetSearch>& search) {
 
 }  // namespace
 
-void find_end_offsets(const AdminDependencies& deps, const std::set<TopicPartition>& partitions,
+void query_end_offsets(const AdminDependencies& deps, const std::set<TopicPartition>& partitions,
                       std::function<void(const EndOffsets&)> done) {
   attempt_end_offsets(std::make_shared<EndOffsetSearch>(EndOffsetSearch{deps, partitions, std::move(done)}));
 }

@@ -28,7 +28,7 @@ using EndOffsets = std::map<TopicPartition, EndOffset>;
 // Sends one ListOffsets request to each other broker that leads some of the partitions. If a connection fails, its
 // partitions are looked up again, up to five times within 31 seconds. `done` gets an entry for every partition. It runs
 // once, before this returns or later on any thread. It is dropped if the broker stops before a retry.
-void find_end_offsets(const AdminDependencies& deps, const std::set<TopicPartition>& partitions,
+void query_end_offsets(const AdminDependencies& deps, const std::set<TopicPartition>& partitions,
                       std::function<void(const EndOffsets&)> done);
 
 // For released programs (compat/).

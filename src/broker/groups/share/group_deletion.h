@@ -21,7 +21,7 @@ struct AdminDependencies;
 //  - NONE if the group's tombstones may be written, which includes an id that is not that of a share group;
 //  - NON_EMPTY_GROUP; or
 //  - the error of the group coordinator or the share coordinator. Another call then repeats the removal.
-void delete_group_state(const AdminDependencies& deps, const std::string& group_id,
+void delete_persisted_state(const AdminDependencies& deps, const std::string& group_id,
                         const std::function<void(protocol::ErrorCode)>& done);
 
 // For released programs (compat/).

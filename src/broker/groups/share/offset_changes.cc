@@ -200,17 +200,17 @@ void change_offsets(const AdminDependencies& deps, const Request& request, auto 
 
 }  // namespace
 
-void alter_offsets(const AdminDependencies& deps, const AlterRequest& request,
+void alter_start_offsets(const AdminDependencies& deps, const AlterRequest& request,
                    const std::function<void(AlterResponse)>& done) {
   change_offsets(deps, request, begin_altering, initialize_states, finish_altering, done);
 }
 
-void delete_offsets(const AdminDependencies& deps, const DeleteRequest& request,
+void delete_start_offsets(const AdminDependencies& deps, const DeleteRequest& request,
                     const std::function<void(DeleteResponse)>& done) {
   change_offsets(deps, request, begin_deleting, remove_states, finish_deleting, done);
 }
 
-void check_offset_deletion(const AdminDependencies& deps, const DeleteRequest& request,
+void check_start_offset_deletion(const AdminDependencies& deps, const DeleteRequest& request,
                            const std::function<void(DeleteResponse)>& done) {
   change_offsets(deps, request, check_deletable, remove_states, finish_deleting, done);
 }

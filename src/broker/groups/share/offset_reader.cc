@@ -114,12 +114,12 @@ void add_offsets_and_lag(const AdminDependencies& deps, DescribedOffsets describ
     });
     done(std::move(described));
   };
-  find_end_offsets(deps, lagging, std::move(finish));
+  query_end_offsets(deps, lagging, std::move(finish));
 }
 
 }  // namespace
 
-void describe_offsets(const AdminDependencies& deps, const OffsetsQuery& query,
+void describe_start_offsets(const AdminDependencies& deps, const OffsetsQuery& query,
                       std::function<void(DescribedOffsets)> done) {
   const auto image = deps.env.image();
   DescribedOffsets described{.group_id = query.group_id};
@@ -133,7 +133,7 @@ void describe_offsets(const AdminDependencies& deps, const OffsetsQuery& query,
   });
   // Before the first use of share groups there is no state, and asking for it would create __share_group_state.
   // A directory into which groups were restored has their state already at level 0.
-  if (!is_enabled(deps.env.config, *image, GroupFeature::share) &&
+  if (!is_feature_enabled(deps.env.config, *image, GroupFeature::share) &&
       !image->topic(std::string(metadata::kShareGroupState))) {
     return done(std::move(described));
   }

@@ -23,7 +23,7 @@ using DescribedTopicOffsets = protocol::DescribeShareGroupOffsetsResponse::Descr
 // Without a list of topics, this describes the group's initialized partitions, and only the group's coordinator can do
 // it. As in Kafka, an unknown group, topic or partition is no error: its start offset is -1. `done` runs once, before
 // this returns or later on any thread.
-void describe_offsets(const AdminDependencies& deps, const OffsetsQuery& query,
+void describe_start_offsets(const AdminDependencies& deps, const OffsetsQuery& query,
                       std::function<void(DescribedOffsets)> done);
 
 // For released programs (compat/).

@@ -33,9 +33,9 @@ std::optional<metadata::Refusal> decide_on_member(Broker& broker, const Exchange
   if (checked.code == ErrorCode::INVALID_REQUEST || (type == ResourceType::broker && checked.code != ErrorCode::NONE)) {
     return checked;
   }
-  if (concerns_tls(broker.config(), resource)) {
+  if (alters_tls_settings(broker.config(), resource)) {
     metadata::Refusal tried =
-        check_tls_alteration(broker.config(), broker.security().tls(), *broker.image(), outcome.records);
+        validate_tls_alteration(broker.config(), broker.security().tls(), *broker.image(), outcome.records);
     if (tried.code != ErrorCode::NONE) return tried;
   }
   if (type != ResourceType::broker_logger) return std::nullopt;
@@ -51,7 +51,7 @@ void forward_config_changes(Broker& broker, Exchange exchange, configs::Alterati
   if (!exchange.decode(request)) return;
   const std::vector<configs::ResourceChange> resources = metadata::resource_changes(request);
   const auto is_tls = [&broker](const configs::ResourceChange& resource) {
-    return concerns_tls(broker.config(), resource);
+    return alters_tls_settings(broker.config(), resource);
   };
   // Checking the key stores reads files.
   if (std::ranges::any_of(resources, is_tls) && !RequestWorker::is_current_thread()) {
@@ -84,7 +84,7 @@ void forward_config_changes(Broker& broker, Exchange exchange, configs::Alterati
       const auto found = forwarded.find({result.resource_type, result.resource_name});
       if (found == forwarded.end()) continue;
       if (may_reload && result.error_code == protocol::ErrorCode::NONE &&
-          concerns_tls(broker.config(), {result.resource_type, result.resource_name, {}})) {
+          alters_tls_settings(broker.config(), {result.resource_type, result.resource_name, {}})) {
         broker.security().tls().reload();
       }
       response.responses[found->second] = std::move(result);

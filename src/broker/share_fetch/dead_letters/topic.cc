@@ -55,7 +55,7 @@ Result<DeadLetterTarget> find_dead_letter_target(const Config& config, const met
   return target;
 }
 
-void create_dead_letter_topic(ClusterRole& role, const std::string& name, std::function<void(const Status&)> done) {
+void request_dead_letter_topic(ClusterRole& role, const std::string& name, std::function<void(const Status&)> done) {
   const protocol::CreateTopicsRequest::Topic topic{
       .name = name,
       .num_partitions = -1,

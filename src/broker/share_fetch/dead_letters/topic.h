@@ -32,7 +32,7 @@ Result<DeadLetterTarget> find_dead_letter_target(const Config& config, const met
 
 // Creates the topic with default partitions and replicas. `done` runs on any thread, or never if the broker stops
 // first. On a cluster member, the topic may reach the image later than that.
-void create_dead_letter_topic(ClusterRole& role, const std::string& name, std::function<void(const Status&)> done);
+void request_dead_letter_topic(ClusterRole& role, const std::string& name, std::function<void(const Status&)> done);
 
 // For released programs (compat/).
 void create_dead_letter_topic(Broker& broker, const std::string& name, std::function<void(const Status&)> done);

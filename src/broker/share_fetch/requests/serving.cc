@@ -106,7 +106,7 @@ class SharePreparationWait final : public DelayedOperation {
     if (completion == Completion::disconnected) return exchange.close("disconnected");
     if (completion == Completion::shut_down) return exchange.close("the broker is shutting down");
     const MeteredWork work(exchange.meter());
-    run_share_request(manager_, std::move(exchange), std::move(preparation_->request),
+    start_share_request(manager_, std::move(exchange), std::move(preparation_->request),
                       std::bind_front(respond_on_worker, std::cref(manager_.dependencies())));
   }
 
@@ -144,7 +144,7 @@ void serve_share_request(Manager& manager, Exchange exchange, const RequestCheck
   if (fetches_from_large_session(manager, request)) return serve_large_request(manager, std::move(exchange), check);
   ShareRequest work;
   if (!prepare_share_request(manager, exchange, request, check, work)) return;
-  run_share_request(manager, std::move(exchange), std::move(work), [&manager](Exchange& same, ShareRequest& served) {
+  start_share_request(manager, std::move(exchange), std::move(work), [&manager](Exchange& same, ShareRequest& served) {
     respond_to_share_request(manager.dependencies(), same, served);
   });
 }
