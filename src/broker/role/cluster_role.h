@@ -60,9 +60,9 @@ class ClusterRole {
   // Whether a batch that is out of sequence may be such a retry, so that the leader must search the log before it
   // rejects the batch (replication/leader/forgotten_batches.h).
   virtual bool searches_forgotten_batches() const = 0;
-  // Has the controller hand out no producer id below `first_unused`. Returns false, and does nothing, if ids that this
+  // Has the controller hand out no producer id below `first_unused`. Does nothing in a cluster, where ids that this
   // broker has not seen allocated are normal, because other brokers hand them out.
-  virtual bool reserve_producer_ids_below(std::int64_t first_unused) = 0;
+  virtual void reserve_producer_ids_below(std::int64_t first_unused) = 0;
 
   // --- Other brokers ---
 

@@ -34,7 +34,7 @@ class MemberRole final : public ClusterRole {
 
   bool may_overlap_batches(const TopicPartition& partition) const override;
   bool searches_forgotten_batches() const override { return true; }
-  bool reserve_producer_ids_below(std::int64_t /*first_unused*/) override { return false; }
+  void reserve_producer_ids_below(std::int64_t /*first_unused*/) override {}
 
   protocol::ClientLoop* control_loop() const override { return &control_loop_; }
   bool is_remote(NodeId node) const override { return node != config_.node_id; }

@@ -21,8 +21,8 @@ metadata::TopicRules own_topic_rules(const Config& config, const storage::LogEnv
 }
 
 // If the record cannot be written, the next start tries again.
-bool SingleNodeRole::reserve_producer_ids_below(std::int64_t first_unused) {
-  if (first_unused <= controller_.image()->next_producer_id) return true;
+void SingleNodeRole::reserve_producer_ids_below(std::int64_t first_unused) {
+  if (first_unused <= controller_.image()->next_producer_id) return;
   controller_.submit([this, first_unused](const metadata::Image& image) {
     metadata::Controller::Decision decision;
     if (first_unused <= image.next_producer_id) return decision;
@@ -33,7 +33,6 @@ bool SingleNodeRole::reserve_producer_ids_below(std::int64_t first_unused) {
     decision.records.push_back(metadata::next_producer_id_record(next, config_.node_id, image.metadata_version()));
     return decision;
   });
-  return true;
 }
 
 std::vector<NodeId> SingleNodeRole::live_brokers(const metadata::Image& image) const {

@@ -46,9 +46,11 @@ std::int64_t survey_producers(storage::LogManager& logs, io::FileSystem& fs, con
   return next;
 }
 
-// The allocator skips the ids even if the controller cannot write its record.
+// The allocator comes first, so that it hands out none of these ids while the controller writes its record, or fails to.
 void skip_used_producer_ids(ClusterRole& role, ProducerIdAllocator& allocator, std::int64_t first_unused) {
-  if (role.reserve_producer_ids_below(first_unused)) allocator.skip_to(first_unused);
+  if (!role.is_own_controller()) return;
+  allocator.skip_to(first_unused);
+  role.reserve_producer_ids_below(first_unused);
 }
 
 }  // namespace cordwood::broker
