@@ -412,7 +412,7 @@ bool Connection::is_at_rest() const {
 }
 
 bool Connection::is_reclaimable(MonotonicNs now) const {
-  const DurationMs min_idle = requests_->has_started_any() || affinity_.has_moved() ? kMinIdleTime : kMinSilentTime;
+  const DurationMs min_idle = requests_->has_started_any() || has_moved_ ? kMinIdleTime : kMinSilentTime;
   return now - last_activity_ >= to_ns(min_idle) && is_at_rest() && !transport_->has_buffered_input() &&
          queued_bytes(*transport_, SIOCINQ) == 0 && queued_bytes(*transport_, SIOCOUTQ) == 0;
 }

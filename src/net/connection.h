@@ -119,6 +119,7 @@ class Connection final : public EventLoop::Handler {
   static constexpr DurationMs kMinSilentTime{2000};
 
   // For ConnectionSet::move_to_target(). After take_transport(), destroy the connection before the transport.
+  void note_move() { has_moved_ = true; }
   LoopAffinity& affinity() { return affinity_; }
   std::unique_ptr<Transport> take_transport() { return std::move(transport_); }
 
@@ -176,6 +177,7 @@ class Connection final : public EventLoop::Handler {
   Client client_ = Client::connected;
   Output output_ = Output::writable;
   MemoryWait memory_wait_ = MemoryWait::none;
+  bool has_moved_ = false;  // so it has sent requests that requests_ has not seen
   ByteCount turn_left_;
   MonotonicNs last_activity_;
   EventLoop::WatchId watch_ = 0;

@@ -140,6 +140,7 @@ void ConnectionSet::move_to_target(Connection& connection) {
   target.loop_.post([&target, transport, peer, affinity] {
     Connection& moved = target.insert(std::move(*transport), peer);
     moved.affinity() = affinity;
+    moved.note_move();
     // epoll reports the current state of a new descriptor, so it misses nothing that has arrived meanwhile.
     if (!moved.open()) target.remove(peer->connection_id);
   });

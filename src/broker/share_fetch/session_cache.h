@@ -56,6 +56,8 @@ class SessionCache : public std::enable_shared_from_this<SessionCache> {
   void disconnected(std::uint64_t connection_id);
   // Calls Session::recount() for all sessions, because partitions were created or deleted.
   void recount(const metadata::Image& image);
+  // For released programs (compat/).
+  void on_image(const metadata::Image& before, const metadata::Image& after);
   // Of all sessions together. Only these count against the budget for existing partitions.
   std::size_t existing_partition_count() const { return budget_.used(); }
 

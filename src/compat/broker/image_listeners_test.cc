@@ -14,6 +14,7 @@
 #include "broker/metadata/observer/image_loader.h"
 #include "broker/replication/partition_table.h"
 #include "broker/share_fetch/manager.h"
+#include "broker/share_fetch/session_cache.h"
 #include "broker/share_state/coordinator.h"
 #include "compat/broker/published_quota_table.h"
 
@@ -56,10 +57,27 @@ TEST(ReleasedListeners, ThePartsTakeTwoImages) {
     broker->partitions().apply_image(before, after);
     broker->share_coordinator().on_image(before, *after);
     broker->share_partitions().on_image(before, *after);
+    broker->share_partitions().sessions().on_image(before, *after);
     broker->groups().on_image(before, after);
   });
   broker->controller().wait_until_idle();
   EXPECT_THAT(broker->partitions().all(), testing::IsEmpty());
+}
+
+TEST(ReleasedListeners, ThePartitionTableIgnoresATopicThatIsListedOnlyByName) {
+  TestBroker broker;
+  broker.create_topic("t");
+  broker->controller().run_between_changes([&](const Image& before) {
+    auto topic = std::make_shared<metadata::TopicState>(*before.topic("t"));
+    topic->name = "u";
+    topic->id = Uuid{7, 7};
+    auto after = std::make_shared<Image>(before);
+    after->topics.insert_or_assign("u", topic);
+    broker->partitions().apply_image(before, after);
+  });
+  broker->controller().wait_until_idle();
+  EXPECT_NE(broker->partitions().find("t", PartitionId{0}), nullptr);
+  EXPECT_EQ(broker->partitions().find("u", PartitionId{0}), nullptr);
 }
 
 TEST(ReleasedListeners, ADraftShowsTheWholeImage) {

@@ -37,7 +37,6 @@ class LoopAffinity {
   void note_move(const Executor& to);
   void forget_votes() { lead_ = 0; }
 
-  bool has_moved() const { return lead_to_leave_ > kMinLead; }
   bool is_home(const Executor& loop) const { return &loop == home_; }
 
  private:
