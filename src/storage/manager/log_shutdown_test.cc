@@ -40,7 +40,7 @@ void add_written_logs(ManagerParts& parts) {
 }
 
 // Loads a log of add_written_logs() as the next start would.
-void expect_loads(io::FileSystem& disk, const std::string& topic) {
+void expect_loads(io::FileSystem& disk, const std::string& topic, std::int32_t min_records = kFlushedRecords) {
   const bool is_clean = read_clean_shutdown(disk, "/d0").value().has_value();
   OpenOptions options = testing_support::small_segments(is_clean ? StopKind::clean : StopKind::unclean);
   OffsetsByPartition recovery_points = read_offset_checkpoint(disk, io::join("/d0", kRecoveryPointCheckpoint)).value();
@@ -50,7 +50,7 @@ void expect_loads(io::FileSystem& disk, const std::string& topic) {
   const std::shared_ptr<PartitionLog> log = testing_support::open_log(world, options, "/d0/" + topic + "-0");
 
   const Offset end = log->log_end_offset();
-  ASSERT_GE(end, Offset{is_clean ? kRecords : kFlushedRecords});
+  ASSERT_GE(end, Offset{is_clean ? kRecords : min_records});
   EXPECT_GE(end, options.recovery_point_checkpoint);
   EXPECT_EQ(std::ssize(testing_support::read_all(*log, Offset{0})), end.value);
   EXPECT_EQ(log->last_record_epoch(), LeaderEpoch{end.value > kFlushedRecords ? 3 : 0});
@@ -118,6 +118,48 @@ TEST(LogShutdown, ALogThatFoundTheDiskFullWritesItsFilesAgainBeforeItSyncs) {
     ASSERT_TRUE(close_logs(parts, 1));
     EXPECT_TRUE(read_clean_shutdown(parts.fs, "/d0").value()) << "write " << call;
     for (const char* topic : {"a", "b"}) expect_loads(*parts.world.memory->crash_clone(1), topic);
+  }
+}
+
+// Fails every call of one kind on the files whose paths contain `name`.
+void fail_calls(ManagerParts& parts, io::FileCall failing, const std::string& name, int sys_errno) {
+  parts.fs.before_each_call([&parts, failing, name, sys_errno](io::FileCall call, const std::string& path) {
+    const bool fails = call == failing && path.contains(name);
+    parts.fs.arm({.counted = failing, .fail_at = fails ? 1 : 0, .sys_errno = sys_errno});
+  });
+}
+
+void expect_all_records_after_a_power_cut(ManagerParts& parts) {
+  for (std::uint64_t seed = 0; seed < 6; ++seed) {
+    for (const char* topic : {"a", "b"}) expect_loads(*parts.world.memory->crash_clone(seed), topic, kRecords);
+  }
+}
+
+TEST(LogShutdown, TheRecordsAreSyncedWhateverHappensToTheSnapshot) {
+  for (const io::FileCall call : {io::FileCall::open, io::FileCall::write, io::FileCall::sync}) {
+    for (const int error : {EMFILE, EIO, ENOSPC, EDQUOT}) {
+      SCOPED_TRACE(fmt::format("{} fails with errno {}", io::to_string(call), error));
+      ManagerParts parts;
+      add_written_logs(parts);
+      fail_calls(parts, call, ".snapshot", error);
+      EXPECT_EQ(close_logs(parts, 1).has_value(), error == ENOSPC || error == EDQUOT);
+      EXPECT_FALSE(read_clean_shutdown(parts.fs, "/d0").value());
+      expect_all_records_after_a_power_cut(parts);
+    }
+  }
+}
+
+TEST(LogShutdown, TheRecordsAreSyncedWhateverHappensToTheEpochs) {
+  for (const io::FileCall call : {io::FileCall::open, io::FileCall::write, io::FileCall::sync}) {
+    for (const int error : {EMFILE, EIO}) {
+      SCOPED_TRACE(fmt::format("{} fails with errno {}", io::to_string(call), error));
+      ManagerParts parts;
+      add_written_logs(parts);
+      fail_calls(parts, call, "leader-epoch-checkpoint", error);
+      EXPECT_FALSE(close_logs(parts, 1));
+      EXPECT_FALSE(read_clean_shutdown(parts.fs, "/d0").value());
+      expect_all_records_after_a_power_cut(parts);
+    }
   }
 }
 

@@ -1,8 +1,8 @@
 #include "storage/log/write/log_flusher.h"
 
 #include <algorithm>
-#include <string>
-#include <vector>
+#include <string_view>
+#include <utility>
 
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
@@ -69,23 +69,44 @@ LogFlusher::Plan LogFlusher::make_plan(Offset end) {
   return plan;
 }
 
+Result<bool> LogFlusher::sync_small_files(const UnsyncedFiles& files) {
+  // On a full disk the records are made durable all the same, and they contain their epochs. Only the recovery point
+  // must wait, so that a restart reads those batches.
+  const bool epochs_saved = TRY(found_room(ledger_.epochs().save(context_.fs(), context_.directory())));
+  for (const Offset offset : files.snapshots) TRY(sync_small_file(segment_file_name(offset, kSnapshotSuffix)));
+  if (files.partition_metadata) TRY(sync_small_file(kPartitionMetadata));
+  return epochs_saved;
+}
+
+Result<void> LogFlusher::sync_small_file(std::string_view name) {
+  Result<std::shared_ptr<io::File>> file =
+      context_.fs().open(io::join(context_.directory(), name), io::OpenMode::read_write);
+  if (!file && file.error().code == Errc::not_found) return {};  // It was deleted with its segment.
+  if (!file) return file.error();
+  return (*file)->sync();
+}
+
+// Syncs only what the next start needs in order to find the records.
+Result<void> LogFlusher::sync_only_records(const Plan& plan) {
+  for (const auto& segment : plan.segments) TRY(segment->sync_records());
+  const bool has_new_segment = plan.active->base_offset() >= durability_.flushed_recovery_point();
+  if (has_new_segment) TRY(context_.fs().sync_directory(context_.directory()));
+  if (plan.files.directory_name) TRY(context_.fs().sync_directory(io::Path(io::parent_of(context_.directory()))));
+  return {};
+}
+
 Result<EpochsSaved> LogFlusher::sync(const Plan& plan, FlushScope scope) {
   io::FileSystem& fs = context_.fs();
   const io::Path& directory = context_.directory();
   const bool had_unsaved_epochs = !ledger_.epochs().is_saved();
-  // On a full disk the records are made durable all the same, and they contain their epochs. Only the recovery point
-  // must wait, so that a restart reads those batches.
-  const bool epochs_saved = TRY(found_room(ledger_.epochs().save(fs, directory)));
-
-  std::vector<std::string> small_files;
-  for (const Offset offset : plan.files.snapshots) small_files.push_back(segment_file_name(offset, kSnapshotSuffix));
-  if (plan.files.partition_metadata) small_files.emplace_back(kPartitionMetadata);
-  for (const std::string& name : small_files) {
-    Result<std::shared_ptr<io::File>> file = fs.open(io::join(directory, name), io::OpenMode::read_write);
-    if (!file && file.error().code == Errc::not_found) continue;  // It was deleted with its segment.
-    if (!file) return file.error();
-    TRY((*file)->sync());
+  const Result<bool> small_files = sync_small_files(plan.files);
+  if (!small_files) {
+    // No flush follows that of a closed log. Of two errors, keep the one that forbids another attempt.
+    const Error& why = small_files.error();
+    const Result<void> records = context_.lifecycle().is_closed() ? sync_only_records(plan) : Result<void>();
+    return !records && (is_out_of_descriptors(why) || why.code == Errc::not_found) ? records.error() : why;
   }
+  const bool epochs_saved = *small_files;
   for (const auto& segment : plan.segments) {
     const bool records_only = scope == FlushScope::records && segment == plan.active;
     TRY(records_only ? segment->sync_records() : segment->sync());
@@ -93,24 +114,42 @@ Result<EpochsSaved> LogFlusher::sync(const Plan& plan, FlushScope scope) {
   }
   // Saving the epochs has synced the directory, and all files of the plan had their names by then.
   const bool are_names_synced = had_unsaved_epochs && epochs_saved;
-  if (!are_names_synced && (plan.files.file_names || !small_files.empty())) TRY(fs.sync_directory(directory));
+  const bool has_new_names = plan.files.file_names || plan.files.partition_metadata || !plan.files.snapshots.empty();
+  if (has_new_names && !are_names_synced) TRY(fs.sync_directory(directory));
   if (plan.files.directory_name) TRY(fs.sync_directory(io::Path(io::parent_of(directory))));
   return epochs_saved ? EpochsSaved::yes : EpochsSaved::no;
 }
 
-Result<void> LogFlusher::write_closing_files() {
-  TRY(missing_files_.check_active_file());
-  if (!context_.is_metadata_log()) TRY(roller_.close_active_segment());
+// Every start reads the whole metadata log. Any other log must not count as clean without its snapshot, or Kafka would
+// forget its producers.
+Result<bool> LogFlusher::take_closing_snapshot(io::Fsync fsync) {
+  return context_.is_metadata_log() ? ledger_.snapshots().take_if_there_is_room(ledger_.producers(), fsync)
+                                    : ledger_.snapshots().take(ledger_.producers(), fsync);
+}
+
+Result<void> LogFlusher::write_small_files() {
   // On a full disk, the flush tries again and deals with the outcome.
   TRY(found_room(ledger_.epochs().stage(context_.fs(), context_.directory())));
-  // Every start reads the whole metadata log. Any other log must not count as clean without its snapshot, or Kafka
-  // would forget its producers. A crash can leave this snapshot torn or ahead of the records, but after an unclean
-  // shutdown neither Kafka nor Cordwood trusts the snapshot at the log end.
-  const ProducerState& producers = ledger_.producers();
-  ProducerSnapshots& snapshots = ledger_.snapshots();
-  const bool is_taken = TRY(context_.is_metadata_log() ? snapshots.take_if_there_is_room(producers, io::Fsync::no)
-                                                       : snapshots.take(producers, io::Fsync::no));
-  if (is_taken) durability_.add_unsynced({.snapshots = {producers.map_end_offset()}});
+  // A crash can leave this snapshot torn or ahead of the records, but after an unclean shutdown neither Kafka nor
+  // Cordwood trusts the snapshot at the log end.
+  has_unsynced_snapshot_ = TRY(take_closing_snapshot(io::Fsync::no));
+  if (has_unsynced_snapshot_) durability_.add_unsynced({.file_names = true});
+  return {};
+}
+
+Result<void> LogFlusher::sync_closing_snapshot() {
+  TRY(found_room(*small_files_written_));
+  if (!std::exchange(has_unsynced_snapshot_, false)) {
+    TRY(take_closing_snapshot(io::Fsync::yes));  // It is up to date, unless the disk was full.
+    return {};
+  }
+  const Offset offset = ledger_.producers().map_end_offset();
+  Result<void> synced = sync_small_file(segment_file_name(offset, kSnapshotSuffix));
+  if (synced) return {};
+  const bool is_removed = ledger_.snapshots().remove(offset).has_value();  // It may be torn.
+  if (!is_removed || !context_.is_metadata_log() || synced.error().code != Errc::no_space) return synced;
+  context_.logger().warn("not enough disk space for producer snapshot {}; a restart will read the batches instead",
+                         ledger_.snapshots().path_of(offset));
   return {};
 }
 
@@ -119,26 +158,33 @@ Result<void> LogFlusher::begin_close() {
   FilesLock files_lock(segments_.locks());
   AppendLock lock(segments_.locks(), LockHold::across_io);
   lifecycle.advance_to(LogState::closed);
-  if (lifecycle.state() != LogState::closed || has_closing_files_) return lifecycle.check_not_failed();
-  Result<void> written = write_closing_files();
-  has_closing_files_ = written.has_value();
-  if (!written && written.error().code != Errc::no_space) lifecycle.fail(written.error());
-  return written;
+  if (lifecycle.state() != LogState::closed || small_files_written_.has_value()) return lifecycle.check_not_failed();
+  Result<void> trimmed = missing_files_.check_active_file();
+  if (trimmed && !context_.is_metadata_log()) trimmed = roller_.close_active_segment();
+  if (trimmed) small_files_written_.emplace(write_small_files());
+  if (!trimmed && trimmed.error().code != Errc::no_space) lifecycle.fail(trimmed.error());
+  return trimmed;
 }
 
 Result<void> LogFlusher::close_cleanly() {
-  Result<void> written = begin_close();
-  if (!written && written.error().code != Errc::no_space) return written;
-  if (context_.lifecycle().state() != LogState::closed) return context_.lifecycle().check_not_failed();
+  LogLifecycle& lifecycle = context_.lifecycle();
+  Result<void> trimmed = begin_close();
+  if (!trimmed && trimmed.error().code != Errc::no_space) return trimmed;
+  if (lifecycle.state() != LogState::closed) return lifecycle.check_not_failed();
   // An fsync that finds the disk full has lost records. The caller takes no_space to mean that all are durable.
   if (const Result<void> flushed = flush_and_report(segments_.end().offset, FlushScope::everything); !flushed) {
     const Error& why = flushed.error();
     return Error{why.code == Errc::no_space ? Errc::io : why.code, why.what, why.sys_errno};
   }
-  if (!written) return written;
-  AppendLock lock(segments_.locks());
-  context_.lifecycle().advance_to(LogState::closed_cleanly);
-  return {};
+  if (!trimmed) return trimmed;
+
+  AppendLock lock(segments_.locks(), LockHold::across_io);
+  if (Result<void> synced = sync_closing_snapshot(); !synced) {
+    lifecycle.fail(synced.error());
+    return synced;
+  }
+  lifecycle.advance_to(LogState::closed_cleanly);
+  return lifecycle.check_not_failed();
 }
 
 Offset LogFlusher::recovery_point_to_checkpoint() const {

@@ -3,10 +3,14 @@
 // A flush decides what to sync under the append lock, and syncs under the files lock alone. It syncs in this order:
 // leader epochs, small files, segments, the directory, its parent. Only then does the recovery point move. A failed
 // fsync fails the log, because the kernel may have dropped the pages and a second fsync would succeed.
+//
+// A clean close syncs the records whatever happens to the small files, and its own producer snapshot after them.
 // Thread safety: any thread.
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <string_view>
 
 #include "storage/log/state/log_context.h"
 #include "storage/log/state/log_durability.h"
@@ -51,7 +55,13 @@ class LogFlusher {
     UnsyncedFiles files;
   };
 
-  Result<void> write_closing_files() REQUIRES(kFilesLock, kAppendLock);
+  Result<bool> take_closing_snapshot(io::Fsync fsync) REQUIRES(kAppendLock);
+  Result<void> write_small_files() REQUIRES(kFilesLock, kAppendLock);
+  Result<void> sync_closing_snapshot() REQUIRES(kAppendLock);
+  // Returns whether the epochs are saved.
+  Result<bool> sync_small_files(const UnsyncedFiles& files) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
+  Result<void> sync_small_file(std::string_view name);
+  Result<void> sync_only_records(const Plan& plan) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
   Result<void> flush_once(Offset end, FlushScope scope) EXCLUDES(kFilesLock, kAppendLock);
   Plan make_plan(Offset end) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
   Result<EpochsSaved> sync(const Plan& plan, FlushScope scope) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
@@ -62,7 +72,9 @@ class LogFlusher {
   LogDurability& durability_;
   SegmentRoller& roller_;
   MissingFiles& missing_files_;
-  bool has_closing_files_ GUARDED_BY(kAppendLock) = false;
+  // Set by begin_close(). An error is reported only after the records are synced.
+  std::optional<Result<void>> small_files_written_ GUARDED_BY(kAppendLock);
+  bool has_unsynced_snapshot_ GUARDED_BY(kAppendLock) = false;
 };
 
 }  // namespace cordwood::storage
