@@ -131,6 +131,14 @@ def test_only_internal_headers_are_installed_empty(include_folder):
         assert re.sub(r"//.*", "", (include_folder / name).read_text()).split() == ["#pragma", "once"], name
 
 
+def test_installed_headers_keep_their_released_includes(include_folder):
+    lines = (ROOT / "cmake/kept_includes.txt").read_text().splitlines()
+    for header, *kept in (line.split() for line in lines if not line.startswith("#")):
+        assert set(kept) <= set(re.findall(r'#include "(.+)"', (include_folder / header).read_text())), header
+    program = "#include <net/event_loop.h>\nauto* function = &cordwood::set_wakeups;"
+    run("g++", "-std=gnu++23", "-fsyntax-only", f"-I{include_folder}", "-x", "c++", "-", input=program)
+
+
 def test_find_package_accepts_every_released_version_and_has_its_targets(prefix, tmp_path):
     major, minor = map(int, re.search(r"(\d+)\.(\d+)", run(harness.binary(), "--version")).groups())
     (tmp_path / "main.cc").write_text("int main() {}\n")
