@@ -58,13 +58,17 @@ void ConnectionChannel::send(std::uint64_t sequence, protocol::Payload payload) 
   on_loop(&Connection::answer, sequence, std::move(payload));
 }
 
-void ConnectionChannel::send_nothing(std::uint64_t sequence) { on_loop(&Connection::answer_nothing, sequence); }
+void ConnectionChannel::send_nothing(std::uint64_t sequence) {
+  on_loop(&Connection::answer_nothing, sequence);
+}
 
 void ConnectionChannel::close(std::uint64_t sequence, std::string why) {
   on_loop(&Connection::refuse, sequence, std::move(why));
 }
 
-void ConnectionChannel::mute(DurationMs duration) { on_loop(&Connection::mute, duration); }
+void ConnectionChannel::mute(DurationMs duration) {
+  on_loop(&Connection::mute, duration);
+}
 
 void ConnectionChannel::allow_pipelining(std::uint64_t sequence, std::int16_t api_key) {
   on_loop(&Connection::allow_pipelining, sequence, api_key);
@@ -144,9 +148,13 @@ void Connection::allow_pipelining(std::uint64_t sequence, std::int16_t api_key) 
   defer_turn();
 }
 
-void Connection::mute(DurationMs duration) { requests_->mute(duration); }
+void Connection::mute(DurationMs duration) {
+  requests_->mute(duration);
+}
 
-void Connection::close_after(std::uint64_t sequence, std::string why) { requests_->close_after(sequence, std::move(why)); }
+void Connection::close_after(std::uint64_t sequence, std::string why) {
+  requests_->close_after(sequence, std::move(why));
+}
 
 void Connection::authenticated(std::shared_ptr<const protocol::Peer> peer) {
   peer_ = std::move(peer);
@@ -233,12 +241,17 @@ Connection::Step Connection::step() {
   if (client_ == Client::reset && !requests_->empty()) return Step::close;
   switch (requests_->state()) {
     case RequestQueue::State::idle:
-    case RequestQueue::State::pipelining: return set_.quiet() ? Step::wait : read();
-    case RequestQueue::State::muted: return resume_at(requests_->muted_until());
-    case RequestQueue::State::finished: return close_after_last_response();
-    case RequestQueue::State::failed: return close(requests_->close_reason());
+    case RequestQueue::State::pipelining:
+      return set_.quiet() ? Step::wait : read();
+    case RequestQueue::State::muted:
+      return resume_at(requests_->muted_until());
+    case RequestQueue::State::finished:
+      return close_after_last_response();
+    case RequestQueue::State::failed:
+      return close(requests_->close_reason());
     case RequestQueue::State::busy:
-    case RequestQueue::State::closing: break;
+    case RequestQueue::State::closing:
+      break;
   }
   return Step::wait;
 }
@@ -263,14 +276,19 @@ Connection::Step Connection::write() {
   turn_left_ -= sent;
   if (sent.value > 0) last_activity_ = set_.clock().monotonic();
   switch (progress) {
-    case PayloadWriter::Progress::done: return Step::again;
-    case PayloadWriter::Progress::used_turn: return Step::yield;
-    case PayloadWriter::Progress::blocked: output_ = Output::blocked; return Step::wait;
+    case PayloadWriter::Progress::done:
+      return Step::again;
+    case PayloadWriter::Progress::used_turn:
+      return Step::yield;
+    case PayloadWriter::Progress::blocked:
+      output_ = Output::blocked;
+      return Step::wait;
     case PayloadWriter::Progress::cold_file:
       output_ = Output::reading_file;
       set_.read_cold_range(id_, writer_.cold_range());
       return Step::wait;
-    case PayloadWriter::Progress::failed: break;
+    case PayloadWriter::Progress::failed:
+      break;
   }
   return close(writer_.peer_is_gone() ? std::string_view() : writer_.error());
 }
@@ -281,14 +299,21 @@ Connection::Step Connection::read() {
   turn_left_ -= cost;
   if (cost.value > 0) last_activity_ = set_.clock().monotonic();
   switch (reader_->state()) {
-    case RequestReader::State::reading: return Step::again;
-    case RequestReader::State::drained: return Step::wait;
-    case RequestReader::State::has_frame: return start_request();
-    case RequestReader::State::needs_memory: return wait_for_request_memory();
+    case RequestReader::State::reading:
+      return Step::again;
+    case RequestReader::State::drained:
+      return Step::wait;
+    case RequestReader::State::has_frame:
+      return start_request();
+    case RequestReader::State::needs_memory:
+      return wait_for_request_memory();
     // In these two cases, earlier requests still get their responses.
-    case RequestReader::State::bad_size: return requests_->empty() ? close_for_bad_size() : Step::wait;
-    case RequestReader::State::ended: return requests_->empty() ? Step::close : Step::wait;
-    case RequestReader::State::failed: break;
+    case RequestReader::State::bad_size:
+      return requests_->empty() ? close_for_bad_size() : Step::wait;
+    case RequestReader::State::ended:
+      return requests_->empty() ? Step::close : Step::wait;
+    case RequestReader::State::failed:
+      break;
   }
   return close(transport_->failure().empty() ? "" : "TLS failed: " + transport_->failure());
 }
@@ -377,19 +402,23 @@ bool Connection::holds_memory() const {
          account_->has_large_response();
 }
 
-ByteCount Connection::response_memory() const { return account_->response(); }
+ByteCount Connection::response_memory() const {
+  return account_->response();
+}
 
 std::optional<std::string> Connection::check_progress() {
   const FrameReader& frames = reader_->frames();
   const bool is_sending = writer_.busy() && output_ == Output::blocked;
-  const bool is_receiving = !writer_.busy() && frames.inside_frame() && reader_->state() == RequestReader::State::drained;
+  const bool is_receiving =
+      !writer_.busy() && frames.inside_frame() && reader_->state() == RequestReader::State::drained;
   if (!is_sending && !is_receiving) {
     account_->stop_observing();
     return std::nullopt;
   }
   // The socket's buffers hide megabytes of progress from the event loop.
   const std::int64_t transferred = reader_->bytes_read() + queued_bytes(*transport_, SIOCINQ) +
-                                   static_cast<std::int64_t>(writer_.bytes_sent()) - queued_bytes(*transport_, SIOCOUTQ);
+                                   static_cast<std::int64_t>(writer_.bytes_sent()) -
+                                   queued_bytes(*transport_, SIOCOUTQ);
   const ByteCount size = is_sending ? writer_.response_size() : ByteCount{frames.announced_size()};
   const MemoryAccount::Verdict verdict = account_->observe(set_.clock().monotonic(), transferred, size);
   if (!verdict.is_stalled) return std::nullopt;

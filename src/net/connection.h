@@ -44,7 +44,8 @@ struct SaslLimits {
   std::function<void()> on_lifted;  // runs once, when the login succeeds or the connection is destroyed
 };
 
-// The end that requests hold. It takes their calls to the connection's loop, and drops them once the connection is gone.
+// The end that requests hold. It takes their calls to the connection's loop, and drops them once the connection is
+// gone.
 class ConnectionChannel final : public protocol::ResponseChannel,
                                 public std::enable_shared_from_this<ConnectionChannel> {
  public:
@@ -102,18 +103,18 @@ class Connection final : public EventLoop::Handler {
   void authenticated(std::shared_ptr<const protocol::Peer> peer);
   void close_after(std::uint64_t sequence, std::string why);
 
-  // Whether it keeps memory while it waits for its client, and the part of that which counts towards the loop's limit on
-  // responses.
+  // Whether it keeps memory while it waits for its client, and the part of that which counts towards the loop's limit
+  // on responses.
   bool holds_memory() const;
   ByteCount response_memory() const;
-  // Call it regularly while holds_memory(). Returns why the connection must be closed, if its client is stalled and others
-  // need that memory.
+  // Call it regularly while holds_memory(). Returns why the connection must be closed, if its client is stalled and
+  // others need that memory.
   std::optional<std::string> check_progress();
 
   const std::shared_ptr<const protocol::Peer>& peer() const { return peer_; }
   MonotonicNs last_activity() const { return last_activity_; }
-  // Whether it may be closed for a client that waits for a slot: it is at rest, has no unread input, and has been idle for
-  // kMinIdleTime, or for kMinSilentTime if it has never sent a request.
+  // Whether it may be closed for a client that waits for a slot: it is at rest, has no unread input, and has been idle
+  // for kMinIdleTime, or for kMinSilentTime if it has never sent a request.
   bool is_reclaimable(MonotonicNs now) const;
   static constexpr DurationMs kMinIdleTime{10'000};
   static constexpr DurationMs kMinSilentTime{2000};

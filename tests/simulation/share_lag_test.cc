@@ -34,7 +34,7 @@ class ClusterShareLag : public testing::Test {
 
   void ask() {
     groups::share::query_end_offsets(cluster_->machine(kAsker).broker()->groups().share_admin(), {kLocal, kRemote},
-                                    [this](const EndOffsets& offsets) { found_ = offsets; });
+                                     [this](const EndOffsets& offsets) { found_ = offsets; });
   }
   bool is_done_within(DurationMs timeout) {
     return cluster_->scheduler().run_until([this] { return found_.has_value(); }, timeout);

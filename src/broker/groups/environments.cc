@@ -15,7 +15,7 @@ consumer::Environment consumer::Environment::create(const ServiceEnvironment& en
 }
 
 share::Environment share::Environment::create(const ServiceEnvironment& env, const ClusterRole& role,
-                                          share_state::Persister& persister) {
+                                              share_state::Persister& persister) {
   auto& counter = env.metrics.add_counter(
       {"cordwood_share_group_rebalances_total", "Number of times that a share group's epoch was increased.", {}});
   const auto current_image = [&env] { return env.image(); };

@@ -88,7 +88,7 @@ Result<void> SingleNode::load_logs(Broker::StartOptions options) {
 void SingleNode::log_loaded_late(const TopicPartition& partition) {
   if (const std::shared_ptr<storage::PartitionLog> log = broker().logs().find(partition)) {
     skip_used_producer_ids(*cluster_role_, broker().producer_ids(),
-                            survey_producers(*log, broker().transactions().loaded_epochs()));
+                           survey_producers(*log, broker().transactions().loaded_epochs()));
   }
   broker().log_mover().log_loaded(partition);
   controller_->run_between_changes([this, partition](const metadata::Image& image) {

@@ -17,7 +17,7 @@ bool alters_tls_settings(const Config& config, const configs::ResourceChange& re
 }
 
 metadata::Refusal validate_tls_alteration(const Config& config, const ListenerTls& tls, const metadata::Image& image,
-                                       const std::vector<metadata::ConfigRecord>& records) {
+                                          const std::vector<metadata::ConfigRecord>& records) {
   const metadata::ConfigResource all{metadata::ResourceType::broker, ""};
   const metadata::ConfigResource own{metadata::ResourceType::broker, std::to_string(config.node_id.value)};
   metadata::Image proposed;

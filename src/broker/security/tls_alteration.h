@@ -14,7 +14,7 @@ bool alters_tls_settings(const Config& config, const configs::ResourceChange& re
 
 // Tries the key stores that `records` would put into force. It reads files, so it must not run on an event loop.
 metadata::Refusal validate_tls_alteration(const Config& config, const ListenerTls& tls, const metadata::Image& image,
-                                       const std::vector<metadata::ConfigRecord>& records);
+                                          const std::vector<metadata::ConfigRecord>& records);
 
 // For released programs (compat/).
 bool concerns_tls(const Broker& broker, const configs::ResourceChange& resource);

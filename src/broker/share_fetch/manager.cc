@@ -103,7 +103,8 @@ void Manager::apply(const metadata::ImageChange& change) {
   if (parts == nullptr) return;
   const metadata::ImageDelta& delta = change.delta;
   SessionCache& sessions = *parts->sessions;
-  if (!groups::is_feature_enabled(deps_->env.config, *change.after, groups::GroupFeature::share)) return sessions.clear();
+  if (!groups::is_feature_enabled(deps_->env.config, *change.after, groups::GroupFeature::share))
+    return sessions.clear();
 
   const PartitionChanges partitions = partition_changes_in(change);
   if (partitions.has_added || partitions.has_removed) sessions.recount(*change.after);

@@ -39,7 +39,7 @@ Offset ReplayStart::offset() const {
 }
 
 void prune_state_log(const ServiceEnvironment& env, const PartitionTable& partitions, LogFailures& failures,
-               PartitionId partition, LeaderEpoch epoch, Offset offset) {
+                     PartitionId partition, LeaderEpoch epoch, Offset offset) {
   const std::shared_ptr<Partition> local = partitions.find(std::string(metadata::kShareGroupState), partition);
   if (!local || local->log()->log_start_offset() >= offset) return;
   env.io_pool.post(&kPruningLane, [&env, &failures, local, epoch, offset] {

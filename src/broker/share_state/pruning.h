@@ -46,7 +46,7 @@ class ReplayStart {
 // log is flushed first, so that no power cut keeps the deletion and loses the records that replace the deleted ones.
 // Retention then deletes the segments below the log start offset.
 void prune_state_log(const ServiceEnvironment& env, const PartitionTable& partitions, LogFailures& failures,
-               PartitionId partition, LeaderEpoch epoch, Offset offset);
+                     PartitionId partition, LeaderEpoch epoch, Offset offset);
 
 // For released programs (compat/).
 void prune_log(Broker& broker, PartitionId partition, LeaderEpoch epoch, Offset offset);

@@ -46,7 +46,8 @@ std::int64_t survey_producers(storage::LogManager& logs, io::FileSystem& fs, con
   return next;
 }
 
-// The allocator comes first, so that it hands out none of these ids while the controller writes its record, or fails to.
+// The allocator comes first, so that it hands out none of these ids while the controller writes its record, or fails
+// to.
 void skip_used_producer_ids(ClusterRole& role, ProducerIdAllocator& allocator, std::int64_t first_unused) {
   if (!role.is_own_controller()) return;
   allocator.skip_to(first_unused);

@@ -24,8 +24,8 @@ struct ProducerIdWait {
 
 }  // namespace
 
-void allocate_producer_id_in_time(const ServiceEnvironment& env, const ClusterRole& role, ProducerIdAllocator& allocator,
-                                 std::function<void(std::optional<ProducerId>)> done) {
+void allocate_producer_id_in_time(const ServiceEnvironment& env, const ClusterRole& role,
+                                  ProducerIdAllocator& allocator, std::function<void(std::optional<ProducerId>)> done) {
   const auto wait = std::make_shared<ProducerIdWait>();
   wait->done = std::move(done);
   allocator.allocate(

@@ -121,12 +121,12 @@ void TransactionShard::on_rolled_back(const std::string& transactional_id, Error
 void TransactionShard::allocate_producer_id(std::shared_ptr<PendingCommand> pending, Operation& operation) {
   operation.after_unlock([this, shared = shared_, shard = operation.shard(), pending = std::move(pending)] {
     allocate_producer_id_in_time(shared->env, shared->role, shared->producer_ids,
-                                [this, shard, pending](std::optional<ProducerId> id) {
-                                  if (!id)
-                                    return pending->done(Reply::failure(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
-                                  pending->unused_producer_id = id;
-                                  handle_again(this, shard, pending);
-                                });
+                                 [this, shard, pending](std::optional<ProducerId> id) {
+                                   if (!id)
+                                     return pending->done(Reply::failure(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS));
+                                   pending->unused_producer_id = id;
+                                   handle_again(this, shard, pending);
+                                 });
   });
 }
 

@@ -38,7 +38,8 @@ streams::Environment streams::Environment::of(Broker& broker) {
 
 std::string streams::InternalTopicCreator::create(Broker& broker, const Exchange& heartbeat, const Topics& topics,
                                                   DurationMs retry_backoff) {
-  return start_creating(broker.clock(), broker.cluster_role(), broker.security().quotas(), heartbeat, topics, retry_backoff);
+  return start_creating(broker.clock(), broker.cluster_role(), broker.security().quotas(), heartbeat, topics,
+                        retry_backoff);
 }
 
 void commit_in_transaction(Broker& broker, const protocol::TxnOffsetCommitRequest& request, const Caller& caller,

@@ -60,7 +60,7 @@ void create_dead_letter_topic(Broker& broker, const std::string& name, std::func
 
 void run_share_request(Broker& broker, Exchange exchange, ShareRequest request, RespondToShareRequest respond) {
   start_share_request(broker.share_partitions(), std::move(exchange), std::move(request),
-                    [&broker, respond](Exchange& same, ShareRequest& served) { respond(broker, same, served); });
+                      [&broker, respond](Exchange& same, ShareRequest& served) { respond(broker, same, served); });
 }
 
 }  // namespace cordwood::broker::share_fetch

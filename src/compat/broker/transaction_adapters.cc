@@ -65,7 +65,7 @@ RemoteVerifier::RemoteVerifier(Broker& broker, coordinator::BrokerClient& client
 
 void allocate_timely_producer_id(Broker& broker, std::function<void(std::optional<ProducerId>)> done) {
   allocate_producer_id_in_time(broker.service_environment(), broker.cluster_role(), broker.producer_ids(),
-                              std::move(done));
+                               std::move(done));
 }
 
 }  // namespace cordwood::broker::transactions

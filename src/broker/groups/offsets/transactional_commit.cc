@@ -113,7 +113,7 @@ void TransactionalCommit::respond(ErrorCode error) {
 }  // namespace
 
 void commit_transactional_offsets(const CommitDependencies& deps, const protocol::TxnOffsetCommitRequest& request,
-                           const Caller& caller, std::function<void(TxnOffsetCommitResponse)> done) {
+                                  const Caller& caller, std::function<void(TxnOffsetCommitResponse)> done) {
   auto decision = decide_committed_partitions(request, caller, *deps.env.image(),
                                               deps.env.config.offset_metadata_max_bytes, deps.env.clock.now());
   if (!decision.commit) return done(std::move(decision.response));

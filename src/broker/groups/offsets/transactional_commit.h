@@ -39,7 +39,7 @@ struct CommitDependencies {
 
 // Never waits for the disk. `done` runs once, with no lock held, either before this returns or later on any thread.
 void commit_transactional_offsets(const CommitDependencies& deps, const protocol::TxnOffsetCommitRequest& request,
-                           const Caller& caller, std::function<void(protocol::TxnOffsetCommitResponse)> done);
+                                  const Caller& caller, std::function<void(protocol::TxnOffsetCommitResponse)> done);
 
 // For released programs (compat/).
 void commit_in_transaction(Broker& broker, const protocol::TxnOffsetCommitRequest& request, const Caller& caller,

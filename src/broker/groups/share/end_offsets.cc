@@ -130,7 +130,7 @@ void attempt_end_offsets(const std::shared_ptr<EndOffsetSearch>& search) {
 }  // namespace
 
 void query_end_offsets(const AdminDependencies& deps, const std::set<TopicPartition>& partitions,
-                      std::function<void(const EndOffsets&)> done) {
+                       std::function<void(const EndOffsets&)> done) {
   attempt_end_offsets(std::make_shared<EndOffsetSearch>(EndOffsetSearch{deps, partitions, std::move(done)}));
 }
 

@@ -29,7 +29,7 @@ using EndOffsets = std::map<TopicPartition, EndOffset>;
 // partitions are looked up again, up to five times within 31 seconds. `done` gets an entry for every partition. It runs
 // once, before this returns or later on any thread. It is dropped if the broker stops before a retry.
 void query_end_offsets(const AdminDependencies& deps, const std::set<TopicPartition>& partitions,
-                      std::function<void(const EndOffsets&)> done);
+                       std::function<void(const EndOffsets&)> done);
 
 // For released programs (compat/).
 void find_end_offsets(Broker& broker, const std::set<TopicPartition>& partitions,

@@ -42,7 +42,7 @@ ErrorCode first_removal_error(const StateRequests& results, const metadata::Imag
 }  // namespace
 
 void delete_persisted_state(const AdminDependencies& deps, const std::string& group_id,
-                        const std::function<void(ErrorCode)>& done) {
+                            const std::function<void(ErrorCode)>& done) {
   deps.groups.execute(
       group_id,
       [&](GroupShard& shard, coordinator::Operation& operation) {

@@ -22,7 +22,7 @@ struct AdminDependencies;
 //  - NON_EMPTY_GROUP; or
 //  - the error of the group coordinator or the share coordinator. Another call then repeats the removal.
 void delete_persisted_state(const AdminDependencies& deps, const std::string& group_id,
-                        const std::function<void(protocol::ErrorCode)>& done);
+                            const std::function<void(protocol::ErrorCode)>& done);
 
 // For released programs (compat/).
 void delete_group_state(Broker& broker, const std::string& group_id,

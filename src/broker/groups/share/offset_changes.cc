@@ -201,17 +201,17 @@ void change_offsets(const AdminDependencies& deps, const Request& request, auto 
 }  // namespace
 
 void alter_start_offsets(const AdminDependencies& deps, const AlterRequest& request,
-                   const std::function<void(AlterResponse)>& done) {
+                         const std::function<void(AlterResponse)>& done) {
   change_offsets(deps, request, begin_altering, initialize_states, finish_altering, done);
 }
 
 void delete_start_offsets(const AdminDependencies& deps, const DeleteRequest& request,
-                    const std::function<void(DeleteResponse)>& done) {
+                          const std::function<void(DeleteResponse)>& done) {
   change_offsets(deps, request, begin_deleting, remove_states, finish_deleting, done);
 }
 
 void check_start_offset_deletion(const AdminDependencies& deps, const DeleteRequest& request,
-                           const std::function<void(DeleteResponse)>& done) {
+                                 const std::function<void(DeleteResponse)>& done) {
   change_offsets(deps, request, check_deletable, remove_states, finish_deleting, done);
 }
 

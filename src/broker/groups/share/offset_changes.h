@@ -27,15 +27,15 @@ using DeleteResponse = protocol::DeleteShareGroupOffsetsResponse;
 // Replaces the state of the partitions with one that has only the start offset. It creates the group if necessary. The
 // response has the topics and partitions in the order of the request.
 void alter_start_offsets(const AdminDependencies& deps, const AlterRequest& request,
-                   const std::function<void(AlterResponse)>& done);
+                         const std::function<void(AlterResponse)>& done);
 
 // Removes the state of whole topics. Repeating the request repeats a removal that failed.
 void delete_start_offsets(const AdminDependencies& deps, const DeleteRequest& request,
-                    const std::function<void(DeleteResponse)>& done);
+                          const std::function<void(DeleteResponse)>& done);
 
 // Responds as delete_start_offsets() does to a request without topics, but writes no record.
 void check_start_offset_deletion(const AdminDependencies& deps, const DeleteRequest& request,
-                           const std::function<void(DeleteResponse)>& done);
+                                 const std::function<void(DeleteResponse)>& done);
 
 // For released programs (compat/).
 void alter_offsets(Broker& broker, const AlterRequest& request, const std::function<void(AlterResponse)>& done);

@@ -120,7 +120,7 @@ void add_offsets_and_lag(const AdminDependencies& deps, DescribedOffsets describ
 }  // namespace
 
 void describe_start_offsets(const AdminDependencies& deps, const OffsetsQuery& query,
-                      std::function<void(DescribedOffsets)> done) {
+                            std::function<void(DescribedOffsets)> done) {
   const auto image = deps.env.image();
   DescribedOffsets described{.group_id = query.group_id};
   const ErrorCode error = query.topics ? list_requested_partitions(query, *image, described)

@@ -24,7 +24,7 @@ using DescribedTopicOffsets = protocol::DescribeShareGroupOffsetsResponse::Descr
 // it. As in Kafka, an unknown group, topic or partition is no error: its start offset is -1. `done` runs once, before
 // this returns or later on any thread.
 void describe_start_offsets(const AdminDependencies& deps, const OffsetsQuery& query,
-                      std::function<void(DescribedOffsets)> done);
+                            std::function<void(DescribedOffsets)> done);
 
 // For released programs (compat/).
 void describe_offsets(Broker& broker, const OffsetsQuery& query, std::function<void(DescribedOffsets)> done);

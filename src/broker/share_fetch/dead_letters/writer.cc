@@ -128,7 +128,8 @@ void DeadLetterWriter::send_batch(Queue& queue, const Status& /*unused*/) {
   if (!target) return give_up(queue, count_dead_letters(letters), target.error().what);
   if (!target->topic_id) {
     if (std::exchange(queue.has_created_topic, false)) return retry(queue, "the new topic has not reached this broker");
-    return request_dead_letter_topic(deps_.role, target->name.topic, resume(queue, &DeadLetterWriter::on_topic_created));
+    return request_dead_letter_topic(deps_.role, target->name.topic,
+                                     resume(queue, &DeadLetterWriter::on_topic_created));
   }
 
   const Partition& source = *queue.current.source;

@@ -107,7 +107,7 @@ class SharePreparationWait final : public DelayedOperation {
     if (completion == Completion::shut_down) return exchange.close("the broker is shutting down");
     const MeteredWork work(exchange.meter());
     start_share_request(manager_, std::move(exchange), std::move(preparation_->request),
-                      std::bind_front(respond_on_worker, std::cref(manager_.dependencies())));
+                        std::bind_front(respond_on_worker, std::cref(manager_.dependencies())));
   }
 
   Manager& manager_;

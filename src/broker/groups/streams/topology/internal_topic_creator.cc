@@ -44,7 +44,8 @@ std::string summarize_failures(const std::vector<std::string>& failures) {
 }  // namespace
 
 std::string InternalTopicCreator::start_creating(const Clock& clock, ClusterRole& role, ClientQuotas& quotas,
-                                         const Exchange& heartbeat, const Topics& topics, DurationMs retry_backoff) {
+                                                 const Exchange& heartbeat, const Topics& topics,
+                                                 DurationMs retry_backoff) {
   if (const auto denied = topics_without_create_right(heartbeat, topics); !denied.empty()) {
     return fmt::format("; Unauthorized to CREATE on topics {}.", fmt::join(denied, ", "));
   }

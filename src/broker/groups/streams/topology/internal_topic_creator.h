@@ -35,7 +35,7 @@ class InternalTopicCreator {
   // Starts to create `topics` with the rights and the quota of the sender of `heartbeat`, and does not wait. Returns
   // Kafka's addition to the MISSING_INTERNAL_TOPICS status: nothing, or the missing rights, or the recent failures.
   std::string start_creating(const Clock& clock, ClusterRole& role, ClientQuotas& quotas, const Exchange& heartbeat,
-                     const Topics& topics, DurationMs retry_backoff);
+                             const Topics& topics, DurationMs retry_backoff);
   // For released programs (compat/).
   std::string create(Broker& broker, const Exchange& heartbeat, const Topics& topics, DurationMs retry_backoff);
 
