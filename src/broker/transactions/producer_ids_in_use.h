@@ -2,9 +2,9 @@
 //
 // A new producer with such an id would have its first batches acknowledged as duplicates and dropped. Normally the
 // metadata log has recorded every id in use. It has not if the partitions are newer than the metadata log, or came from
-// another cluster without the precautions of metadata/adoption.h. In that case the next producer id is raised, durably.
-// The epochs of the producers are recorded too, for the transactional ids that already have a producer id
-// (loaded_epochs.h).
+// another cluster without the precautions of metadata/controller/adoption.h. In that case the next producer id is
+// raised, durably. The epochs of the producers are recorded too, for the transactional ids that already have a producer
+// id (loaded_epochs.h).
 #pragma once
 
 #include <cstdint>

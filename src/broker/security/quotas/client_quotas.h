@@ -4,7 +4,7 @@
 // verdict changes what they do. A request without a RequestMeter arrived while there were no quotas, and is free.
 //
 //   - producer_byte_rate is charged with the header and body when the request arrives. The records are stored even if
-//     it is exceeded, but the connection's next request is neither joined nor pipelined.
+//     it is exceeded, but the connection's next request is not pipelined.
 //   - consumer_byte_rate is charged with the size of the response, before the fetch session is updated. If it is
 //     exceeded, the response has no topics, the charge is undone, and the session keeps its state.
 //   - request_percentage is charged when the response is ready. Its pause is at most one window.
