@@ -43,10 +43,11 @@ LIBRDKAFKA_SETTINGS = {
     "reconnect.backoff.max.ms": 200,
     "retry.backoff.ms": 20,
     "retry.backoff.max.ms": 200,
-    # After bootstrapping again, librdkafka 2.16 sends TxnOffsetCommit to a discarded connection and waits forever.
-    "metadata.recovery.strategy": "none",
     "log_level": 0,
 }
+# After bootstrapping again, librdkafka 2.16 sends TxnOffsetCommit to a discarded connection and waits forever. Other
+# clients must bootstrap again, because a Kafka broker that is stopping can return an empty list of brokers.
+NO_REBOOTSTRAP = {"metadata.recovery.strategy": "none"}
 READER_SETTINGS = {"fetch.wait.max.ms": 100, "fetch.error.backoff.ms": 50, "enable.auto.commit": False}
 
 

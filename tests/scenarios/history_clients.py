@@ -17,7 +17,7 @@ import threading
 import time
 import uuid
 
-from applications import LIBRDKAFKA_SETTINGS, READER_SETTINGS, SEED
+from applications import LIBRDKAFKA_SETTINGS, NO_REBOOTSTRAP, READER_SETTINGS, SEED
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from coordinator_watch import CoordinatorWatch
 from history_checker import Outcome, Transaction, Write
@@ -61,6 +61,7 @@ def read_journals(paths):
 class Client:
     def __init__(self, address, name, journal):
         self.settings = {"bootstrap.servers": address, "client.id": name, **LIBRDKAFKA_SETTINGS}
+        self.settings |= NO_REBOOTSTRAP
         self.is_in_cluster = "," in address
         if self.is_in_cluster:
             self.settings |= FAILOVER_SETTINGS

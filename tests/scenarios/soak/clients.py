@@ -10,7 +10,7 @@ import time
 import urllib.request
 
 import wire
-from applications import LIBRDKAFKA_SETTINGS
+from applications import LIBRDKAFKA_SETTINGS, NO_REBOOTSTRAP
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from wire import error_codes
 
@@ -41,6 +41,7 @@ class Client(threading.Thread):
         super().__init__(name=name, daemon=True)
         self.port = port
         self.settings = {"bootstrap.servers": f"127.0.0.1:{port}", "client.id": name, **LIBRDKAFKA_SETTINGS}
+        self.settings |= NO_REBOOTSTRAP
         self.progress = 0
         self.failure = None
         self.stopping = threading.Event()
