@@ -73,7 +73,11 @@ void ReplicaTracker::apply(const metadata::PartitionState& state) {
 void ReplicaTracker::commit(std::vector<NodeId> isr, std::int32_t partition_epoch) {
   for (Follower& follower : followers_) {
     const bool is_member = std::ranges::find(isr, follower.id) != isr.end();
-    if (!is_member && is_in_sync(follower.id)) follower.is_fetching = false;
+    if (!is_member && is_in_sync(follower.id)) {
+      // It may go on fetching without appending, as with a full disk. Its past must not hold the high watermark back.
+      follower.is_fetching = false;
+      follower.last_caught_up.reset();
+    }
     // A follower can join at the high watermark without ever having reached the log end.
     if (is_member && !is_in_sync(follower.id)) follower.last_caught_up = std::max(follower.last_caught_up, now_);
   }
@@ -103,7 +107,7 @@ bool ReplicaTracker::record_fetch(const FollowerFetch& fetch, const LeaderLog& l
   std::optional<MonotonicNs> caught_up;
   if (fetch.fetch_offset >= log.end_offset) {
     caught_up = fetch.time;
-  } else if (previous && fetch.fetch_offset >= previous->leader_end_offset) {
+  } else if (previous && follower->is_fetching && fetch.fetch_offset >= previous->leader_end_offset) {
     caught_up = previous->time;
   }
   follower->last_caught_up = std::max(follower->last_caught_up, caught_up);

@@ -260,6 +260,18 @@ TEST(ReplicaTracker, TheHighWatermarkWaitsForAFollowerThatIsAboutToJoin) {
   EXPECT_EQ(leader.high_watermark(), 30) << "but not for ever";
 }
 
+TEST(ReplicaTracker, TheHighWatermarkDoesNotWaitForAFollowerThatHasLeftAndMakesNoProgress) {
+  Leader leader({1, 2, 3});
+  leader.fetch(2, 10);
+  leader.tracker.apply(state_with({1, 3}, kPartitionEpoch + 1));
+  for (const std::int64_t end : {20, 30, 40}) {
+    leader.append_to(end);
+    leader.fetch(3, end);
+    EXPECT_EQ(leader.high_watermark(), end);
+    EXPECT_FALSE(leader.fetch(2, 10));
+  }
+}
+
 TEST(ReplicaTracker, UnfencingAddsAFollowerOnlyIfItHasFetchedSinceItLeft) {
   Leader leader({1, 2});
   leader.fetch(2, 10);
