@@ -77,7 +77,7 @@ class HuffmanCode {
     unsigned shorter = 0;  // the number of shorter codewords
     unsigned rank = 0;     // of the bits so far, among those of this length that no shorter codeword begins
     for (unsigned length = 1;; ++length, ahead >>= 1) {
-      rank = 2 * rank + (ahead & 1);
+      rank = 2 * rank + static_cast<unsigned>(ahead & 1);
       if (rank < counts_[length]) {
         bits.skip(length);
         return symbols_[shorter + rank];

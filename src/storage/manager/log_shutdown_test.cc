@@ -95,7 +95,7 @@ TEST(LogShutdown, APowerCutAtAnyCallLeavesLogsThatAgreeWithTheCheckpoints) {
 }
 
 TEST(LogShutdown, AFailedFsyncIsNeverIgnoredOrRepeated) {
-  for (std::int64_t call = 1; call <= 2 * 6; ++call) {
+  for (std::int64_t call = 1; call <= std::int64_t{2} * 6; ++call) {
     SCOPED_TRACE(fmt::format("sync {} fails", call));
     ManagerParts parts;
     add_written_logs(parts);
