@@ -48,6 +48,15 @@ TEST_F(AcceptedLossTest, DoesNotMakeACorruptLeaderEpochLookRight) {
   expect_healed();
 }
 
+TEST_F(AcceptedLossTest, DoesNotMakeAZeroedOffsetLookRight) {
+  stop_all();
+  // The first batch, and the offset of the second.
+  open(2, file(0))->write_at({0}, ByteVector(kBatchBytes + 8)).value();
+  run_tool(2);
+  start_all();
+  expect_healed();
+}
+
 TEST_F(AcceptedLossTest, LeavesTheSameGapOnEveryReplica) {
   stop_all();
   for (const int node : {1, 2, 3}) {

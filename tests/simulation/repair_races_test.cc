@@ -1,8 +1,13 @@
 // Combinations of disk faults that the random simulation has found.
 #include "disk_fault_testing.h"
+#include "offline/offline_testing.h"
 #include "protocol/messages/delete_records.h"
 #include "record/builder.h"
 #include "storage/health/replica_health.h"
+
+namespace cordwood::offline {
+extern const cli::Command roll_command;
+}  // namespace cordwood::offline
 
 namespace cordwood::broker::simulation::repair_races_test {
 namespace {
@@ -14,6 +19,24 @@ TEST_F(CombinedFaultsTest, TheLastCopyOfABatchIsKeptAlthoughItFollowsACorruptOne
   flip(1, 16);
   storage::add_replica_faults(disk(1), "/data/orders-0", {.suspect_offsets = {Offset{15}}}).value();
   for (const int node : {2, 3}) open(node, file(15))->truncate({2 * kBatchBytes}).value();
+  start_all();
+  expect_healed();
+}
+
+TEST_F(CombinedFaultsTest, TheLastCopyOfABatchIsKeptAlthoughTheEpochsOfTheHoleBeforeItAreUnknown) {
+  write(2);
+  for (const int node : {3, 1}) cluster_.stop(node);
+  cluster_.start(1);
+  cluster_.wait_until([&] { return cluster_.isr(orders_).size() == 2; });
+  cluster_.wait_for_metadata();
+  ASSERT_EQ(cluster_.leader(orders_), 2);
+  write(2);
+  for (const int node : {1, 2}) cluster_.stop(node);
+  // Only broker 3 has offsets 15 to 19, and only broker 2 has 20 and 21. Nothing shows that they were committed.
+  for (const int base : {15, 20}) remove_segment(1, base);
+  disk(2).remove_file(file(15)).value();
+  disk(2).remove_file("/data/orders-0/leader-epoch-checkpoint").value();
+  for (const int node : {1, 2, 3}) disk(node).remove_file("/data/replication-offset-checkpoint").value();
   start_all();
   expect_healed();
 }
@@ -192,6 +215,20 @@ TEST_F(CombinedCompactedFaultsTest, AGapThatCompactionLeftOnAShorterReplicaIsNoL
   wait_until_healed();
   EXPECT_EQ(read_all(), expected);
   EXPECT_EQ(repairs(1).losses, 0u);
+}
+
+TEST_F(CombinedCompactedFaultsTest, AToolDoesNotSplitTheLastSegmentAtACorruptOffset) {
+  const Values expected = read_all();
+  kill_all();
+  // The second highest byte of the offset of the last of three batches.
+  flip_in(1, file(4), (open(1, file(4))->size().value().value / 3 * 2) + 1);
+  const offline::CommandRun run =
+      offline::run_command(offline::roll_command, {"/data"}, disk(1), &cluster_.scheduler());
+  EXPECT_EQ(run.code, 1) << run.out << run.err;
+  start_all();
+  wait_until_healed();
+  ASSERT_EQ(cluster_.log(1, orders_).log_end_offset(), Offset{7});
+  EXPECT_EQ(read_all(), expected);
 }
 
 TEST_F(CombinedCompactedFaultsTest, ACompactedSegmentThatHasBecomeTheLastIsNotTakenForCorrupt) {

@@ -38,7 +38,7 @@ class FaultSearch {
 
   storage::ReplicaHealth run(std::optional<Offset> first_epoch_start) {
     for (const storage::CheckFinding& finding : check_.findings) {
-      if (concerns_records(finding)) add_finding(finding);
+      if (concerns_records(finding) || is_unconfirmed_overflow(finding)) add_finding(finding);
     }
     add_shortened_segments();
     add_missing_head(first_epoch_start);
@@ -71,6 +71,13 @@ class FaultSearch {
     } else if (following->base > needed_from_) {
       add_suspect(std::max(base, needed_from_), std::move(cause));
     }
+  }
+
+  // Only compaction leaves such a gap, and it spares the last segment. A split would make the corrupt offset look
+  // right.
+  bool is_unconfirmed_overflow(const storage::CheckFinding& finding) const {
+    return finding.finding == storage::RecoveryFinding::offset_overflow &&
+           storage::parse_segment_file_name(finding.file).offset == check_.checked.back().base;
   }
 
   bool is_torn_by_crash(const storage::CheckFinding& finding, Offset base) const {

@@ -172,6 +172,9 @@ void FileOrder::count_down(std::size_t first, std::size_t end, const OffsetSlot&
     OrderedBatch& batch = batches_[i - 1];
     due.value -= batch.span;
     if (due < slot.first) break;
+    // Offset 0 would be in order, but it leaves no offset for the corrupt range, whose zeros reach into this header.
+    const bool is_zeroed = i == 1 && !slot.touches_first && base_ == Offset{0} && batch.offset == base_;
+    if (is_zeroed && batch.is_movable) batch.offset = due;
     if (batch.offset == due) batch.state = OrderedBatch::State::in_order;
   }
 }

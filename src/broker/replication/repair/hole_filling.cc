@@ -43,6 +43,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
         to_(*hole.to) {
     const Result<storage::LogTip> tip = step_.log->tip();
     if (tip && hole.epoch_after != INT32_MAX) last_epoch_ = tip->epoch;
+    has_later_batches_ = !tip || tip->end > to_;
   }
 
   // In a compacted log, a peer's range may have a value that we removed along with its tombstone, or lack a tombstone
@@ -77,6 +78,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   }
 
  private:
+  using BatchId = std::pair<Offset, std::int32_t>;  // the last offset and the leader epoch
+
   bool is_same_range(const CopiedRange& copied) const {
     const storage::ReplicaHealth health = step_.log->health();
     if (!copied.is_compacted && hole_.from >= std::max(health.compacted_below, health.sparse_below)) return true;
@@ -101,18 +104,25 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
 
   // An offset and a leader epoch identify a batch. Any other batch is ours only if it is committed or the leader has
   // it.
-  CopyRange range_for(const PeerReplica& peer) const {
+  CopyRange range_for(const PeerReplica& peer) {
     // Two logs that have a batch of the same epoch agree on everything before it.
     const bool agrees = peer.tip.epoch == hole_.epoch_after || (last_epoch_ >= 0 && peer.tip.epoch == last_epoch_);
-    const auto belongs = [this, peer, agrees](const storage::BatchInfo& batch) {
+    const bool is_unordered = hole_.from < step_.log->health().unordered_below;
+    const auto belongs = [this, peer, agrees, is_unordered](const storage::BatchInfo& batch) {
       const bool is_unknown_epoch = epochs_.empty() || epochs_.back().epoch.value < batch.leader_epoch;
       if (is_unknown_epoch && batch.last_offset < takes_any_below_) return true;
       const auto after = std::ranges::upper_bound(epochs_, batch.base_offset, {}, &storage::EpochEntry::start_offset);
-      return peer.is_leader || agrees || batch.last_offset < peer.high_watermark ||
-             batch.leader_epoch == hole_.epoch_after ||
-             (after != epochs_.begin() && std::prev(after)->epoch.value == batch.leader_epoch);
+      const bool is_ours = peer.is_leader || agrees || batch.last_offset < peer.high_watermark ||
+                           batch.leader_epoch == hole_.epoch_after ||
+                           (after != epochs_.begin() && std::prev(after)->epoch.value == batch.leader_epoch);
+      if (is_ours) return true;
+      const bool epoch_fits = is_unordered || (batch.leader_epoch >= epoch_ && batch.leader_epoch <= hole_.epoch_after);
+      const bool fits = batch.last_offset < to_ && (batch.magic < 2 || (epoch_fits && batch.base_offset >= min_base_));
+      if (!is_unknown_epoch || !fits) return false;
+      const BatchId id{batch.last_offset, batch.leader_epoch};
+      candidates_.insert(id);
+      return chosen_ == id;
     };
-    const bool is_unordered = hole_.from < step_.log->health().unordered_below;
     return {cursor_, to_, min_base_, false, epoch_, hole_.epoch_after, belongs, is_unordered};
   }
 
@@ -144,6 +154,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     if (index == 0) {
       next_ = Offset{INT64_MAX};
       has_peer_with_gap_ = has_other_batch_ = false;
+      candidates_.clear();
     }
     if (index == step_.peers.replicas.size()) return pass_gap();
     copy_from(index, range_for(step_.peers.replicas[index]), [this, index](const CopiedRange& copied) {
@@ -188,6 +199,10 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       takes_any_below_ = committed_end;
       return fill_from(0);
     }
+    // The high watermarks are only lower bounds, so a cut could remove the last copy of committed batches.
+    if (has_later_batches_ && (candidates_.size() == 1 || (candidates_.size() > 1 && !step_.accepts_loss))) {
+      return choose_candidate();
+    }
     if (has_peer_with_gap_ && step_.is_compacted) {
       may_lack_tombstone_ = true;
       return skip_to(std::min(next_, to_));
@@ -200,6 +215,19 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     lost_to_ = ++gaps_ > kMaxFruitlessGaps ? to_ : std::min(next_, to_);
     min_base_ = lost_to_;
     if (succeeds(step_.log->stage_substitutes(hole_, cursor_, lost_to_))) skip_to(lost_to_);
+  }
+
+  // If any replica still has our batch at the cursor, it is a candidate. The peers may differ from the next batch on,
+  // so each choice covers one batch.
+  void choose_candidate() {
+    if (candidates_.size() > 1) {
+      return give_up({RepairOutcome::Kind::needs_operator,
+                      fmt::format("offset {} is missing, the other replicas have different batches there, and the "
+                                  "records from offset {} on may be committed",
+                                  cursor_, to_)});
+    }
+    chosen_ = *candidates_.begin();
+    fill_from(0);
   }
 
   void skip_to(Offset offset) {
@@ -273,7 +301,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   const storage::HeldLog::Checkpoints checkpoints_;
   const std::vector<storage::EpochEntry> epochs_;
   const Offset to_;
-  std::int32_t last_epoch_ = -1;  // of our last batch, if that follows the hole
+  std::int32_t last_epoch_ = -1;    // of our last batch, if that follows the hole
+  bool has_later_batches_ = false;  // our log goes on after the hole
 
   Offset cursor_;
   Offset min_base_;
@@ -281,6 +310,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   Offset next_;  // the lowest offset above the cursor that a peer may have
   Offset last_gap_end_;
   Offset takes_any_below_{0};
+  std::set<BatchId> candidates_;  // the peers' batches at the cursor that may be ours, but are not known to be
+  std::optional<BatchId> chosen_;
   ByteCount bytes_;
   std::set<std::int32_t> sources_;
   std::optional<Offset> lost_from_;
