@@ -81,7 +81,7 @@ class alignas(kFalseSharingBytes) ConnectionSet {
   // For its connections.
   static constexpr std::size_t kScratch = 96 * KiB;  // holds what a producer sends ahead: five batches of 16 KiB
   // A turn ends after this many bytes, which also limits one sendfile call. A request counts for kRequestCost more.
-  // The default response to a fetch of one partition fits. Splitting it costs 10% more CPU, and gains no latency.
+  // The default response to a fetch of one partition fits. Half as much lowers p99 latency, but costs 10% more CPU.
   static constexpr std::int64_t kBytesPerTurn = MiB + 64 * KiB;
   static constexpr std::int64_t kLoginBytesPerTurn = 64 * KiB;  // until the client has logged in
   static constexpr std::int64_t kRequestCost = 16 * KiB;
