@@ -81,7 +81,7 @@ class ClusterRole {
   bool is_own_controller() const { return controller_channel() == nullptr; }
   // Of the current registration; -1 before the first.
   virtual std::int64_t broker_epoch() const = 0;
-  // How long a request waits for the controller before its client is told to retry. Absent if it waits to the end.
+  // How long a request waits for the controller before it gets a retriable error. Absent if there is no limit.
   virtual std::optional<DurationMs> max_controller_wait() const = 0;
 
   // Whether a client may know of a change that this broker's image lacks.

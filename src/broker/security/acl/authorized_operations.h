@@ -16,7 +16,7 @@ inline std::int32_t topic_operations(const Exchange& exchange, std::string_view 
   return authorized_operations(exchange, Resource::topic, topic, kAllTopicOperations);
 }
 
-// Without DESCRIBE on the cluster, a client is told of no operation on it.
+// Without DESCRIBE on the cluster, the result has no operations.
 inline std::int32_t cluster_operations(const Exchange& exchange) {
   if (authorize_quietly(exchange, Operation::describe, Resource::cluster, kClusterResource) == Verdict::denied)
     return 0;
