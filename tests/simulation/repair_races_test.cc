@@ -41,6 +41,43 @@ TEST_F(CombinedFaultsTest, TheLastCopyOfABatchIsKeptAlthoughTheEpochsOfTheHoleBe
   expect_healed();
 }
 
+TEST_F(CombinedFaultsTest, AReplicaWaitsIfItsPeersHaveDifferentBatchesForAHoleOfUnknownEpochs) {
+  const auto restart_without_broker1 = [&] {
+    for (const int node : {2, 3}) cluster_.start(node);
+    cluster_.wait_until([&] { return cluster_.isr(orders_).size() == 2; });
+    cluster_.wait_for_metadata();
+  };
+  write(2);
+  for (const int node : {3, 2}) cluster_.stop(node);
+  cluster_.produce(orders_, {"old"}, Acks::leader);
+  cluster_.stop(1);
+  // Offsets 20 to 24 get a second leader epoch, and 25 and 26 a third.
+  for (const int count : {5, 2}) {
+    restart_without_broker1();
+    write(count);
+    for (const int node : {3, 2}) cluster_.stop(node);
+  }
+  remove_segment(3, 25);
+  disk(2).remove_file(file(20)).value();
+  disk(2).remove_file("/data/orders-0/leader-epoch-checkpoint").value();
+  for (const int node : {1, 2, 3}) disk(node).remove_file("/data/replication-offset-checkpoint").value();
+  const ByteVector last_copy = io::read_file(disk(2), file(25)).value();
+  start_all();
+  cluster_.run_for({20'000});
+
+  ASSERT_EQ(cluster_.leader(orders_), kNoLeader);
+  const ReplicaTrouble trouble = repairs(2).replicas.at(orders_);
+  EXPECT_EQ(trouble.condition, ReplicaCondition::needs_operator);
+  EXPECT_TRUE(trouble.problem.starts_with("offset 20 is missing, the other replicas have different batches there"))
+      << trouble.problem;
+  EXPECT_EQ(io::read_file(disk(2), file(25)).value(), last_copy);
+
+  // The operator gives up offsets 25 and 26.
+  for (const int node : {2, 3}) accept_loss(node);
+  written_.resize(25);
+  expect_healed();
+}
+
 TEST_F(CombinedFaultsTest, ALastSegmentThatWasEmptiedLosesItsIndexesToo) {
   stop_all();
   open(3, file(15))->truncate({0}).value();
