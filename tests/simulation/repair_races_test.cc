@@ -1,7 +1,9 @@
 // Combinations of disk faults that the random simulation has found.
 #include "disk_fault_testing.h"
 #include "offline/offline_testing.h"
+#include "protocol/messages/assign_replicas_to_dirs.h"
 #include "protocol/messages/delete_records.h"
+#include "protocol/messages/fetch.h"
 #include "record/builder.h"
 #include "storage/health/replica_health.h"
 
@@ -76,6 +78,31 @@ TEST_F(CombinedFaultsTest, AReplicaWaitsIfItsPeersHaveDifferentBatchesForAHoleOf
   for (const int node : {2, 3}) accept_loss(node);
   written_.resize(25);
   expect_healed();
+}
+
+TEST_F(CombinedFaultsTest, ALeaderThatNeverSawItsReportOfALossInTheMetadataIsElectedAgain) {
+  bool holds_metadata = true;
+  bool holds_reports = true;
+  const InterceptorId interceptor = cluster_.links().intercept([&](Message& message) {
+    const bool is_fetch =
+        message.is_request<protocol::FetchRequest>() || message.is_response_to<protocol::FetchRequest>();
+    const bool is_metadata =
+        is_fetch && std::minmax(message.from.value, message.to.value) == std::minmax(1, kControllerId);
+    const bool is_report = message.is_response_to<protocol::AssignReplicasToDirsRequest>();
+    return (holds_metadata && is_metadata) || (holds_reports && is_report) ? Fate::hold : Fate::deliver;
+  });
+  for (const int node : {3, 2}) cluster_.machine(node).crash();
+  cluster_.wait_until([&] { return cluster_.isr(orders_).size() == 1; });
+  disk(1).set_space({.total = {100 * GiB}, .available = {MiB}});
+  cluster_.wait_until([&] { return cluster_.leader(orders_) == kNoLeader; });
+  disk(1).set_space({.total = {100 * GiB}, .available = {50 * GiB}});
+  cluster_.wait_until([&] { return repairs(1).replicas.empty(); });
+  cluster_.run_for({100});
+  holds_reports = false;
+  cluster_.wait_until([&] { return !is_recorded_as_lost(cluster_.state(orders_), NodeId{1}); });
+  holds_metadata = false;
+  EXPECT_TRUE(cluster_.run_until([&] { return cluster_.leader(orders_) == 1; }, {10'000}));
+  cluster_.links().remove_interceptor(interceptor);
 }
 
 TEST_F(CombinedFaultsTest, ALastSegmentThatWasEmptiedLosesItsIndexesToo) {

@@ -29,6 +29,18 @@ bool means_replica_is_gone(ErrorCode error) {
          error == ErrorCode::NOT_LEADER_OR_FOLLOWER;
 }
 
+// The election inside an assignment judges by the directories from before it, so the assignment that takes back the
+// report of a loss leaves the partition without a leader.
+bool needs_second_assignment(const metadata::Image& image, const metadata::PartitionState& old,
+                             const metadata::PartitionState& state, NodeId node) {
+  if (state.leader || is_recorded_as_lost(state, node) || !counts_as_complete(state, node)) return false;
+  if (is_recorded_as_lost(old, node)) return true;
+  // One image can contain both the report and its withdrawal. A fenced broker is elected when it is unfenced.
+  const auto registration = image.brokers.find(node);
+  return state.partition_epoch - old.partition_epoch > 1 && registration != image.brokers.end() &&
+         !registration->second.fenced && !registration->second.in_controlled_shutdown;
+}
+
 // `assignments` is ordered by topic, so each topic appears once in each directory.
 std::vector<AssignReplicasToDirsRequest::Directory> group_by_directory(
     const std::map<std::pair<Uuid, PartitionId>, Uuid>& assignments) {
@@ -117,11 +129,11 @@ void DirectoryAssigner::when_idle(std::function<void()> done) {
 void DirectoryAssigner::compare_changed(const metadata::TopicState& topic, PartitionId id,
                                         const metadata::PartitionState* old) {
   const metadata::PartitionState& state = topic.partitions.at(id);
-  if (old != nullptr && old->replicas == state.replicas && old->directories == state.directories) return;
-  // The election inside an assignment judges by the directories from before it, so a second one is needed.
-  const NodeId us = broker_.config().node_id;
-  if (old != nullptr && !state.leader && is_recorded_as_lost(*old, us) && !is_recorded_as_lost(state, us) &&
-      counts_as_complete(state, us)) {
+  const bool needs_second = old != nullptr && needs_second_assignment(*image_, *old, state, broker_.config().node_id);
+  if (!needs_second && old != nullptr && old->replicas == state.replicas && old->directories == state.directories) {
+    return;
+  }
+  if (needs_second) {
     if (const std::optional<Uuid> actual = actual_directory(topic, id, kLostDirectory)) {
       Pending& pending = pending_[{topic.id, id}];
       pending.directory = *actual;
