@@ -1,7 +1,11 @@
 // Replicas that fall behind compaction or deletion, and replicas whose disk is full.
+#include <cerrno>
+#include <set>
+
 #include "disk_fault_testing.h"
 #include "protocol/messages/delete_records.h"
 #include "record/builder.h"
+#include "storage/directory_files.h"
 
 namespace cordwood::broker::simulation::replica_upkeep_test {
 namespace {
@@ -210,6 +214,71 @@ TEST_F(DeletionTest, IfAllDisksAreFullOneReplicaKeepsLeading) {
   EXPECT_EQ(cluster_.state(orders_).leader_epoch, epoch);
   EXPECT_EQ(read_all(), written_);
   EXPECT_EQ(delete_records(10).error_code, ErrorCode::NONE);
+}
+
+// Broker 1 is the first leader of the new topic "news".
+class FailedCreationTest : public testing::Test {
+ protected:
+  FailedCreationTest() {
+    for (const int node : {1, 2, 3}) {
+      io::FaultyFileSystem& faults = cluster_.machine(node).disk_faults();
+      faults.before_each_call([this, node, &faults](io::FileCall call, const std::string& subject) {
+        if (call != io::FileCall::create || subject != "/data/news-0" || !full_.contains(node)) return;
+        faults.arm({.counted = io::FileCall::create, .fail_at = 1, .sys_errno = ENOSPC});
+      });
+    }
+  }
+
+  void create(const Assignment& assignment = {{1, 2, 3}}) {
+    // TestCluster::create_topic() would wait for the logs.
+    const auto request = create_topic_request(news_.topic, assignment, {{"min.insync.replicas", "2"}});
+    ASSERT_EQ(cluster_.call<protocol::CreateTopicsResponse>(2, request)->topics.at(0).error_code, ErrorCode::NONE);
+    cluster_.run_for({3'000});
+  }
+  void expect_handed_over(ReplicaCondition condition) {
+    ASSERT_EQ(cluster_.isr(news_), (std::vector{2, 3}));
+    EXPECT_EQ(cluster_.produce(news_, {"a"}), Offset{0});
+    EXPECT_EQ(cluster_.broker(1).partitions().healer()->status().replicas.at(news_).condition, condition);
+  }
+
+  std::set<int> full_;
+  TestCluster cluster_;
+  const TopicPartition news_{"news", PartitionId{0}};
+};
+
+TEST_F(FailedCreationTest, ALeaderWithoutSpaceForTheLogHandsOverAndReturnsWhenItHasSpace) {
+  full_ = {1};
+  create();
+  ASSERT_NO_FATAL_FAILURE(expect_handed_over(ReplicaCondition::disk_full));
+  full_.clear();
+  cluster_.wait_until([&] { return cluster_.replica(1, news_) != nullptr; });
+  cluster_.wait_until_in_sync(news_);
+  EXPECT_EQ(cluster_.log_bytes(1, news_), cluster_.log_bytes(2, news_));
+  EXPECT_FALSE(is_recorded_as_lost(cluster_.state(news_), NodeId{1}));
+}
+
+TEST_F(FailedCreationTest, ALeaderWhoseDirectoryBelongsToAnotherTopicHandsOver) {
+  cluster_.machine(1).disk().create_directories("/data/news-0").value();
+  storage::write_partition_metadata(cluster_.machine(1).disk(), "/data/news-0", Uuid{8, 8}).value();
+  create();
+  expect_handed_over(ReplicaCondition::waiting);
+}
+
+TEST_F(FailedCreationTest, IfNoReplicaHasSpaceThePartitionHasNoLeaderUntilThereIsSpace) {
+  full_ = {1, 2, 3};
+  create();
+  EXPECT_EQ(cluster_.leader(news_), kNoLeader);
+  full_.clear();
+  cluster_.wait_until([&] { return cluster_.isr(news_).size() == 3; });
+  EXPECT_EQ(cluster_.produce(news_, {"a"}), Offset{0});
+}
+
+TEST_F(FailedCreationTest, AnOnlyReplicaIsNotReportedAsLost) {
+  full_ = {1};
+  create({{1}});
+  EXPECT_FALSE(is_recorded_as_lost(cluster_.state(news_), NodeId{1}));
+  full_.clear();
+  cluster_.wait_until([&] { return cluster_.replica(1, news_) != nullptr; });
 }
 
 }  // namespace

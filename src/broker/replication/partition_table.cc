@@ -154,6 +154,8 @@ void PartitionTable::review(const TopicPartition& partition, const metadata::Ima
     healer()->admit(partition, topic->id, *state);
   } else if (is_held(partition) || logs_.find(partition)) {
     add(*topic, partition.partition, *state, image, IsNew::no);
+  } else if (failed_creations_.contains(partition)) {
+    healer()->review_failed_creation(partition, *state);
   }
 }
 
@@ -184,6 +186,7 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   auto log = find_or_create_log(topic, id, image, is_new);
   set_failed(name, !log);
   if (!log) {
+    if (healer() != nullptr) healer()->on_failed_creation(name, topic.id, state, log.error());
     if (!failed_creations_.emplace(name, is_new).second) return;
     logger_.error("cannot create the log of {}: {}{}", name.to_string(), log.error().message(),
                   storage::is_shortage(log.error()) ? "; retrying every second" : "");

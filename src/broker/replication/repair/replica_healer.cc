@@ -106,6 +106,20 @@ bool ReplicaHealer::admit(const TopicPartition& partition, Uuid topic_id, const 
   return false;
 }
 
+void ReplicaHealer::on_failed_creation(const TopicPartition& partition, Uuid topic_id,
+                                       const metadata::PartitionState& state, const Error& why) {
+  // After a restart, an only replica that is recorded as lost would never get a log.
+  if (state.replicas.size() == 1) return leave(partition);
+  const auto condition = why.code == Errc::no_space ? ReplicaCondition::disk_full : ReplicaCondition::waiting;
+  Entry& entry = enter(partition, topic_id, condition, {.cause = "its log cannot be created: " + why.message()});
+  report_again(partition, entry, state);
+}
+
+void ReplicaHealer::review_failed_creation(const TopicPartition& partition, const metadata::PartitionState& state) {
+  if (const auto known = entries_.find(partition); known != entries_.end())
+    report_again(partition, known->second, state);
+}
+
 bool ReplicaHealer::admit_short(storage::PartitionLog& log, Uuid topic_id, const metadata::PartitionState& state,
                                 const ShortHistory& history) {
   storage::LogIntegrity& integrity = log.integrity();

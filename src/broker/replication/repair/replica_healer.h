@@ -45,6 +45,12 @@ class ReplicaHealer {
   // Call it before a replica whose log is open or held takes a state. If it returns false, the log is held and the
   // replica is not in the table.
   bool admit(const TopicPartition& partition, Uuid topic_id, const metadata::PartitionState& state);
+  // Call it instead of admit() when the log could not be created. If the partition has other replicas, this one is
+  // reported as lost until admit() gets its log.
+  void on_failed_creation(const TopicPartition& partition, Uuid topic_id, const metadata::PartitionState& state,
+                          const Error& why);
+  // Repeats that report if the replica is in the ISR nevertheless.
+  void review_failed_creation(const TopicPartition& partition, const metadata::PartitionState& state);
   // Call it before the replica's log is removed. It waits for the step of a repair that is writing to the disk.
   void forget(const TopicPartition& partition);
   // Whether the logs that admit() gets were just loaded. That holds for the first image, and for logs that load late.
@@ -60,7 +66,7 @@ class ReplicaHealer {
   void stop();
 
  private:
-  // A replica that is not intact, or whose disk is full.
+  // A replica that is not intact, has no log, or whose disk is full.
   struct Entry {
     Uuid topic_id;
     ReplicaCondition condition = ReplicaCondition::repairing;
