@@ -113,6 +113,27 @@ TEST_F(Unserved, TheAdviceForAStrayLeadsToIt) {
   EXPECT_EQ(run(repair_command, {"--dry-run", kStray}).code, 1);
 }
 
+TEST_F(Unserved, AStrayNeedNotHaveBeenClosed) {
+  copy_partition(kStray);
+  storage::write_clean_shutdown(fs_, "/data", {}).value();
+  for (const char* name : {"00000000000000000065.timeindex", "leader-epoch-checkpoint"}) {
+    put_file(fs_, io::join(kStray, name), "");
+  }
+  const CommandRun intact = run(verify_command, {kStray});
+  EXPECT_EQ(intact.code, 0) << intact.out;
+
+  for (const char* name : {"00000000000000000000.log", "00000000000000000043.log"}) {
+    const io::Path path = io::join(kStray, name);
+    std::string log = files_below(fs_, kStray).at(path);
+    log.at(64) ^= 1;
+    put_file(fs_, path, log);
+  }
+  const CommandRun corrupt = run(verify_command, {kStray});
+  EXPECT_EQ(corrupt.code, 1);
+  EXPECT_THAT(corrupt.out, HasSubstr("/00000000000000000000.log: corrupt"));
+  EXPECT_THAT(corrupt.out, HasSubstr("/00000000000000000043.log: corrupt"));
+}
+
 TEST_F(Unserved, ImportTellsApartATopicThatWasDeletedTwice) {
   copy_partition(kDeleted);
   for (const char* other : {"/data/news-0.0c-delete", "/data/news-1.0c-delete"}) {

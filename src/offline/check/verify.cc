@@ -352,9 +352,8 @@ class Verify {
     task.context.is_in_use = facts.is_in_use;
     task.checkpoints = facts.checkpoints;
     if (is_stray_or_deleted(io::file_name(directory))) {
-      Checkpoints without_offsets;
-      without_offsets.has_clean_shutdown = facts.checkpoints->has_clean_shutdown;
-      task.checkpoints = std::make_shared<const Checkpoints>(std::move(without_offsets));
+      // The mark of a clean shutdown does not apply either, because such a log is renamed without being recovered.
+      task.checkpoints = std::make_shared<const Checkpoints>();
     }
     const Checkpoints& checkpoints = *task.checkpoints;
     task.context.last_stop = checkpoints.has_clean_shutdown ? storage::StopKind::clean : storage::StopKind::unclean;

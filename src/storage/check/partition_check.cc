@@ -141,6 +141,7 @@ class PartitionChecker {
     const std::string_view name = io::file_name(directory_);
     return name == kMetadataPartition || (name.starts_with(kMetadataPartition) && name.ends_with("-stray"));
   }
+  bool is_never_opened() const { return directory_.ends_with("-stray") || directory_.ends_with("-delete"); }
   bool is_recovered(Offset base) const { return context_.last_stop == StopKind::unclean && base >= first_unflushed_; }
   bool is_active(Offset base) const { return base == segments_.rbegin()->first; }
 
@@ -359,7 +360,7 @@ class PartitionChecker {
       finding.at_next_start = RecoveryAction::split;
     } else if (is_recovered(base)) {
       // The first cut takes what lies behind it along.
-      if (cut_) return readable;
+      if (cut_ && !is_never_opened()) return readable;
       cut_ = true;
       finding.at_next_start = something_follows ? RecoveryAction::kept : TRY(action_of_cut(log, base, position, end));
       if (something_follows && is_metadata_log()) finding.at_next_start = RecoveryAction::refused;
