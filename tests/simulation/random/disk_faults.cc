@@ -135,9 +135,33 @@ bool DiskFaults::have_copies(const Target& target, const std::vector<StoredBatch
 
 bool DiskFaults::is_dispensable(NodeId node, const TopicPartition& partition) {
   const Target target = target_on(node, partition);
-  return !target.files.is_being_swapped && std::ranges::all_of(target.files.segments, [&](const StoredSegment& one) {
-    return have_copies(target, one.batches);
-  });
+  const auto has_copies = [&](const StoredSegment& segment) { return have_copies(target, segment.batches); };
+  return !target.files.is_being_swapped && std::ranges::all_of(target.files.segments, has_copies) &&
+         peers_account_for_deleted_records(target);
+}
+
+// Otherwise only this replica shows that the batches which the others lack were deleted.
+bool DiskFaults::peers_account_for_deleted_records(const Target& target) {
+  if (world_.is_compacted(target.partition) || target.files.segments.empty()) return true;
+  Offset reached{0};
+  std::set<std::pair<Offset, Offset>> ranges;
+  for (const NodeId other : world_.cluster.brokers()) {
+    if (other == target.node) continue;
+    const Target peer = target_on(other, target.partition);
+    const auto starts = storage::read_offset_checkpoint(peer.disk, "/data/log-start-offset-checkpoint");
+    if (starts && starts->contains(target.partition)) reached = std::max(reached, starts->at(target.partition));
+    for (const StoredSegment& segment : peer.files.segments) {
+      for (const StoredBatch& batch : segment.batches) ranges.emplace(batch.base_offset, batch.next_offset);
+    }
+  }
+  for (const auto& [base_offset, next_offset] : ranges) {
+    if (base_offset <= reached) reached = std::max(reached, next_offset);
+  }
+  return reached >= target.files.segments.front().base_offset;
+}
+
+bool DiskFaults::may_delete_records(NodeId leader, const TopicPartition& partition) {
+  return !may_get_enospc_.contains(leader) || !is_any_peer_damaged(target_on(leader, partition));
 }
 
 // The bytes from `from` to `to`, exclusive. Every committed batch is on two replicas, unless one of them is damaged.
@@ -412,6 +436,7 @@ void DiskFaults::fail_writes(NodeId node) {
   world_.cluster.journal().note(fmt::format("fail write {} of broker{} with {}{}", fault.fail_at, node,
                                             is_full ? "ENOSPC" : "EIO",
                                             fault.repeat == Fault::Repeat::once ? "" : ", and all later ones"));
+  if (is_full) may_get_enospc_.insert(node);
   world_.cluster.machine(node).disk_faults().arm(fault);
 }
 
@@ -422,6 +447,7 @@ void DiskFaults::fill(NodeId node, DurationMs duration) {
 
 void DiskFaults::supervise() {
   for (const NodeId node : world_.cluster.brokers()) {
+    if (world_.cluster.machine(node).state() == MachineState::stopped) may_get_enospc_.erase(node);
     const bool is_full = world_.cluster.scheduler().elapsed() < full_until_[node];
     world_.cluster.machine(node).disk().set_space({.total = {100 * GiB}, .available = {is_full ? MiB : 50 * GiB}});
   }

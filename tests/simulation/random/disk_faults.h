@@ -53,8 +53,10 @@ class DiskFaults {
   // The offsets, leader epochs and positions of the valid batches in its damaged replicas.
   std::string describe_damage(NodeId node);
   bool has_damage_besides(NodeId node);
-  // Whether other replicas hold every intact batch that this one has.
+  // Whether other replicas hold every intact batch that this one has, and hold or have deleted the earlier ones.
   bool is_dispensable(NodeId node, const TopicPartition& partition);
+  // False if the leader might delete the last copy of a batch without saving the log start that explains its absence.
+  bool may_delete_records(NodeId leader, const TopicPartition& partition);
   // Reads all open logs, so that the brokers meet the faults that no client has met.
   void read_all_logs();
 
@@ -74,6 +76,7 @@ class DiskFaults {
   bool is_damaged(NodeId node, const TopicPartition& partition);
   bool is_any_peer_damaged(const Target& target);
   bool have_copies(const Target& target, const std::vector<StoredBatch>& batches);
+  bool peers_account_for_deleted_records(const Target& target);
   bool borders_on_gap(const Target& target, const std::vector<StoredBatch>& batches);
   bool may_destroy(const Target& target, const StoredSegment& segment, std::int64_t from, std::int64_t to);
   bool is_checkpointed_beyond(const Target& target, Offset offset);
@@ -92,6 +95,7 @@ class DiskFaults {
   std::set<std::pair<NodeId, TopicPartition>> has_wrong_offset_;  // Only the intact neighbours of the batch show it.
   std::map<NodeId, std::unique_ptr<io::MemFileSystem>> backups_;
   std::map<NodeId, DurationMs> full_until_;
+  std::set<NodeId> may_get_enospc_;  // until the process ends
 };
 
 }  // namespace cordwood::broker::simulation::randomized

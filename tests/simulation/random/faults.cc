@@ -372,7 +372,7 @@ bool FaultInjector::delete_records() {
   const Offset start = world_.history.requested_log_start(partition);
   const Offset limit = world_.history.deletable_end(partition);
   const std::optional<NodeId> leader = cluster_.image()->partition(partition)->leader;
-  if (limit <= start || !leader) return false;
+  if (limit <= start || !leader || !disks_.may_delete_records(*leader, partition)) return false;
   const Offset offset{world_.between(start.value + 1, limit.value)};
   world_.history.deletion_requested(partition, offset);
   cluster_.journal().note(fmt::format("delete the records of {} below {}", partition.to_string(), offset));
