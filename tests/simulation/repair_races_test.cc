@@ -105,6 +105,20 @@ TEST_F(CombinedFaultsTest, ALeaderThatNeverSawItsReportOfALossInTheMetadataIsEle
   cluster_.links().remove_interceptor(interceptor);
 }
 
+// The parameter is the byte of the batch at offset 16 that makes it claim offset 19: in its offset, or in the delta of
+// its last offset.
+class FreshReadTest : public DiskFaultTest, public testing::WithParamInterface<std::int64_t> {};
+
+TEST_P(FreshReadTest, DoesNotServeAnOlderBatchThatClaimsTheOffset) {
+  cluster_.produce(orders_, {"v18", "v19"});
+  written_.insert(written_.end(), {"v18", "v19"});
+  open(1, file(15))->write_at({kBatchBytes + GetParam()}, ByteVector{std::byte{19}}).value();
+  EXPECT_NE(cluster_.fetch(1, orders_, Offset{19}).error, protocol::ErrorCode::NONE);
+  expect_healed();
+}
+
+INSTANTIATE_TEST_SUITE_P(, FreshReadTest, testing::Values(7, 24));
+
 TEST_F(CombinedFaultsTest, ALastSegmentThatWasEmptiedLosesItsIndexesToo) {
   stop_all();
   open(3, file(15))->truncate({0}).value();

@@ -119,6 +119,8 @@ Result<void> LogReader::read(const ReadOptions& options, ReadMode mode, LookupTr
     return {};
   }
   const Segment& segment = *list[index];
+  read.first_batch_is_unexpected =
+      (first->magic == 2 && first->base_offset > from) || first->last_offset >= log_end.offset;
   if (trace != nullptr) trace_first_batch(*trace, segment.base_offset(), *first);
   result.in_older_segment = segment.base_offset() < log_end.segment_base;
 

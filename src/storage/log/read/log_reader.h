@@ -33,6 +33,8 @@ struct LogRead {
   bool index_is_suspect = false;
   // The read skipped a batch with a corrupt length and continued at this offset.
   std::optional<Offset> skipped_to;
+  // The first batch begins after the requested offset, or ends beyond the log. Only a gap explains the former.
+  bool first_batch_is_unexpected = false;
 
   // Where the search for aborted transactions stands. Only LogReader uses it.
   struct AbortedSearch {

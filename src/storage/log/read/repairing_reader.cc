@@ -37,8 +37,7 @@ Result<ReadResult> RepairingReader::read_replica(const ReadOptions& options, Loo
   const auto read_once = [&]() -> Result<ReadResult> {
     LogRead read;
     ReadResult result = TRY(read_and_verify(options, trace, read));
-    if (!needs_verification(options, result, read.skipped_to ? Offset{INT64_MAX} : integrity.fresh_from()))
-      return result;
+    if (!needs_verification(options, result, trusted_from(options, read))) return result;
     const std::optional<EpochEntry> latest = missing_files_.epochs().latest();
     const SequenceRules rules = integrity.rules(latest ? std::optional(latest->epoch) : std::nullopt);
     fault = TRY(verify_read(context_.fs(), options, read, rules));
@@ -56,6 +55,19 @@ Result<ReadResult> RepairingReader::read_replica(const ReadOptions& options, Loo
   }
   if (fault) integrity.report_corruption(fault->suspect, fault->cause);
   return Error{Errc::closed, fmt::format("{} is being repaired", context_.partition().to_string())};
+}
+
+// The search for a fresh batch reads the headers of older ones, and a corrupt header can end it in the wrong place.
+Offset RepairingReader::trusted_from(const ReadOptions& options, const LogRead& read) const {
+  const FileRange& range = read.result.range;
+  const bool starts_too_early =
+      range.size > ByteCount{0} &&
+      missing_files_.precedes_fresh_batches((*read.search.list)[read.segment_index]->base_offset(), range.position);
+  const LogIntegrity& integrity = context_.integrity();
+  // If the cleaner has been past a fresh offset, it has just verified and rewritten that segment.
+  const bool is_misled =
+      (starts_too_early || read.first_batch_is_unexpected) && options.from >= integrity.health().compacted_below;
+  return is_misled || read.skipped_to ? Offset{INT64_MAX} : integrity.fresh_from();
 }
 
 Result<ReadResult> RepairingReader::read_and_verify(const ReadOptions& options, LookupTrace* trace, LogRead& read) {
@@ -91,7 +103,7 @@ Result<bool> RepairingReader::read_if_cached(const ReadOptions& options, LookupT
   if (!is_final) return false;
   const LogIntegrity& integrity = context_.integrity();
   if (integrity.is_watched() && found &&
-      (integrity.needs_repair() || needs_verification(options, read.result, integrity.fresh_from()))) {
+      (integrity.needs_repair() || needs_verification(options, read.result, trusted_from(options, read)))) {
     return false;
   }
   if (trace != nullptr) *trace = std::move(*steps);

@@ -36,6 +36,8 @@ class RepairingReader {
   Result<ReadResult> read_and_verify(const ReadOptions& options, LookupTrace* trace, LogRead& read);
   // Reads a watched log. Whatever is wrong with its records is reported, and the read fails with Errc::closed.
   Result<ReadResult> read_replica(const ReadOptions& options, LookupTrace* trace);
+  // The offset from which the result of this read needs no verification.
+  Offset trusted_from(const ReadOptions& options, const LogRead& read) const;
   void report_corruption(Offset from, std::string_view what);
 
   LogContext& context_;

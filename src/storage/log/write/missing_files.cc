@@ -111,9 +111,16 @@ Result<bool> MissingFiles::check_files() {
   return replace_missing();
 }
 
+bool MissingFiles::precedes_fresh_batches(Offset segment_base, FilePosition position) const {
+  const Place fresh = fresh_place_.load(std::memory_order_relaxed);
+  return static_cast<std::uint32_t>(segment_base.value) == fresh.segment_base && position.value < fresh.position;
+}
+
 void MissingFiles::check_recent_appends() {
   LogLifecycle& lifecycle = context_.lifecycle();
-  const Offset log_end = segments_.end().offset;
+  const LogEnd end = segments_.end();
+  const Offset log_end = end.offset;
+  fresh_place_.store(checked_place_.load(std::memory_order_relaxed), std::memory_order_relaxed);
   context_.integrity().set_fresh_from(checked_end_.load(std::memory_order_relaxed));
   if (log_end == checked_end_.load(std::memory_order_relaxed) || lifecycle.has_failed()) return;
   const auto check = [&]() -> Result<void> {
@@ -126,6 +133,7 @@ void MissingFiles::check_recent_appends() {
   const Result<void> checked = check();
   if (checked) {
     checked_end_.store(log_end, std::memory_order_relaxed);
+    checked_place_.store(place_of(end), std::memory_order_relaxed);
   } else if (!is_shortage(checked.error())) {
     lifecycle.fail(checked.error());
     context_.listeners().notify_failure(checked.error());

@@ -15,6 +15,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 
 #include "storage/log/state/log_context.h"
@@ -27,7 +28,13 @@ namespace cordwood::storage {
 class MissingFiles {
  public:
   MissingFiles(LogContext& context, LogSegments& segments, const LogEpochs& epochs, SegmentRoller& roller)
-      : context_(context), segments_(segments), epochs_(epochs), roller_(roller), checked_end_(segments.end().offset) {}
+      : context_(context),
+        segments_(segments),
+        epochs_(epochs),
+        roller_(roller),
+        checked_end_(segments.end().offset),
+        checked_place_(place_of(segments.end())),
+        fresh_place_(place_of(segments.end())) {}
 
   // Returns lookup(). A lookup takes no lock, so it can fail with not_found on a file that the log itself is renaming
   // or deleting. It is repeated until it has failed twice on the same list of segments. Then another process has
@@ -51,11 +58,23 @@ class MissingFiles {
 
   const LogEpochs& epochs() const { return epochs_; }
 
+  // Whether this position lies before the batch at LogIntegrity::fresh_from(), in the same segment.
+  bool precedes_fresh_batches(Offset segment_base, FilePosition position) const;
+
   // These implement the methods of PartitionLog with the same names.
   Result<bool> check_files() EXCLUDES(kAppendLock);
   void check_recent_appends() EXCLUDES(kFilesLock, kAppendLock);
 
  private:
+  // A position in the log that fits one atomic word.
+  struct alignas(std::uint64_t) Place {
+    std::uint32_t segment_base = 0;  // its lower half
+    std::uint32_t position = 0;
+  };
+  static Place place_of(const LogEnd& end) {
+    return {static_cast<std::uint32_t>(end.segment_base.value), static_cast<std::uint32_t>(end.position.value)};
+  }
+
   Result<bool> prepare_retry(std::shared_ptr<const SegmentList>& failed_on) EXCLUDES(kAppendLock);
   // Publishes a new list of segments whenever it returns true.
   Result<bool> replace_missing() REQUIRES(kAppendLock);
@@ -66,7 +85,9 @@ class MissingFiles {
   LogSegments& segments_;
   const LogEpochs& epochs_;
   SegmentRoller& roller_;
-  std::atomic<Offset> checked_end_;  // the log end at the last check_recent_appends()
+  std::atomic<Offset> checked_end_;   // the log end at the last check_recent_appends()
+  std::atomic<Place> checked_place_;  // of checked_end_
+  std::atomic<Place> fresh_place_;    // of LogIntegrity::fresh_from()
 };
 
 }  // namespace cordwood::storage
