@@ -4,6 +4,7 @@
 #include "protocol/messages/assign_replicas_to_dirs.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/fetch.h"
+#include "protocol/messages/write_txn_markers.h"
 #include "record/builder.h"
 #include "storage/health/replica_health.h"
 
@@ -118,6 +119,22 @@ TEST_P(FreshReadTest, DoesNotServeAnOlderBatchThatClaimsTheOffset) {
 }
 
 INSTANTIATE_TEST_SUITE_P(, FreshReadTest, testing::Values(7, 24));
+
+TEST_F(CombinedFaultsTest, AnAbortedRecordStaysHiddenWhenTheSegmentOfItsMarkerWasEmptied) {
+  write(1);
+  const record::BatchOptions options{.producer_id = 77, .producer_epoch = 0, .base_sequence = 0, .transactional = true};
+  ByteVector batch = make_batch({"bad"}, cluster_.scheduler().now(), options);
+  cluster_.log(1, orders_).append_as_leader(batch, LeaderEpoch{0}, storage::AppendOrigin::client);
+  const protocol::WriteTxnMarkersRequest abort{.markers = {{.producer_id = 77, .topics = {{orders_.topic, {0}}}}}};
+  cluster_.call<protocol::WriteTxnMarkersResponse>(1, abort);
+  write(10);
+  stop_all();
+  disk(1).remove_file(file(20, ".txnindex")).value();
+  open(1, file(20))->truncate({0}).value();
+  start_all();
+  ASSERT_EQ(cluster_.leader(orders_), 1);
+  EXPECT_EQ(read_all(Offset{0}, Isolation::read_committed), written_);
+}
 
 TEST_F(CombinedFaultsTest, ALastSegmentThatWasEmptiedLosesItsIndexesToo) {
   stop_all();

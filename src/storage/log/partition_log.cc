@@ -38,6 +38,10 @@ Result<std::shared_ptr<PartitionLog>> PartitionLog::open(LogEnvironment environm
                                                          RecoveryReport* report) {
   RecoveryReport findings;
   LoadedLog loaded = TRY(load_log(environment, directory, options, findings));
+  // An empty segment before the active one may have lost markers.
+  for (const std::shared_ptr<Segment>& segment : loaded.segments) {
+    if (segment->empty() && segment != loaded.segments.back()) segment->distrust_txn_index();
+  }
   std::shared_ptr<PartitionLog> log(new PartitionLog());
   log->impl_ = std::make_unique<Impl>(std::move(environment), std::move(partition), std::move(directory), options,
                                       std::move(loaded));

@@ -115,6 +115,11 @@ Result<void> TxnIndexVerifier::verify_active(const Subject& subject) {
 
 Result<void> TxnIndexVerifier::verify_closed(const Subject& subject) {
   Segment& segment = subject.segment();
+  if (segment.empty() && !segment.has_txn_index()) {
+    TRY(check_replica(subject, false));
+    segment.trust_txn_index(kFirstOpenUnknown);
+    return {};
+  }
   const Offset next_base = subject.list[subject.index + 1]->base_offset();
   bool may_have_markers = true;
   std::optional<Offset> open_by_snapshot;
