@@ -444,7 +444,9 @@ bool FaultInjector::restore_backup() {
 }
 
 bool FaultInjector::fill_disk() {
-  disks_.fill(victim(), {world_.between(500, 4'000)});
+  // Compilers evaluate arguments in different orders, and both of these draw random numbers.
+  const DurationMs duration{world_.between(500, 4'000)};
+  disks_.fill(victim(), duration);
   return true;
 }
 
