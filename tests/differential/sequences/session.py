@@ -40,6 +40,11 @@ def is_ending(transaction):
     )
 
 
+def is_becoming_empty(group):
+    """When the last member leaves while a member id is pending, a timer of 0 ms ends the rebalance."""
+    return group["group_state"] == "PreparingRebalance" and not group["members"]
+
+
 def lists_share_partitions(record):
     return record["type"] == "ShareGroupStatePartitionMetadata"
 
@@ -243,6 +248,8 @@ class Session:
         found += new
         # The descriptions were taken before the records, so they may lack the share partitions that these list.
         if self.logs.unfinished or any(map(lists_share_partitions, new)):
+            return None
+        if any(map(is_becoming_empty, state["groups"].values())):
             return None
         regexes = {
             (group_id, member["subscribed_topic_regex"])
