@@ -75,7 +75,7 @@ foreach(name IN LISTS public_libraries)
 endforeach()
 
 if(CORDWOOD_PROGRAM)
-  foreach(folder client command datadir cli offline inspector server)
+  foreach(folder client command decoding datadir cli offline inspector server)
     add_subdirectory(src/${folder})
   endforeach()
   foreach(folder command cli inspector server)

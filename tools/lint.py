@@ -32,10 +32,13 @@ LAYERS = {
     "cordwood": {"base", "io", "record", "protocol", "storage", "broker", "node"},
     "client": {"base", "record", "protocol", "security", "net"},
     "command": {"base", "io"},
-    "datadir": {"base", "io", "record", "protocol", "storage", "broker"},
-    "cli": {"base", "io", "record", "protocol", "security", "client", "command"},
-    "offline": {"base", "io", "record", "protocol", "security", "storage", "broker", "client", "command", "datadir"},
-    "inspector": {"base", "io", "record", "protocol", "security", "storage", "broker", "client", "command", "datadir"},
+    "decoding": {"base", "io", "record", "security"},
+    "datadir": {"base", "io", "record", "protocol", "storage", "broker", "decoding"},
+    "cli": {"base", "io", "record", "protocol", "security", "client", "command", "decoding"},
+    "offline": {"base", "io", "record", "protocol", "security", "storage", "broker", "client", "command", "decoding",
+                "datadir"},
+    "inspector": {"base", "io", "record", "protocol", "security", "storage", "broker", "client", "command", "decoding",
+                  "datadir"},
     "server": None,  # sees everything
 }
 # Single headers beyond a row.

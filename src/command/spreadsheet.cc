@@ -20,4 +20,14 @@ bool looks_like_formula(std::string_view text) {
   return !text.empty() && std::string_view("=+-@").contains(text.front()) && !is_spreadsheet_number(text);
 }
 
+void append_csv_cell(std::string& out, std::string_view text, FormulaGuard guard) {
+  out += '"';
+  if (guard == FormulaGuard::on && looks_like_formula(text)) out += '\'';
+  for (const char c : text) {
+    if (c == '"') out += '"';
+    out += c;
+  }
+  out += '"';
+}
+
 }  // namespace cordwood::cli

@@ -1,0 +1,25 @@
+// The limits on payloads and schemas. docs/guide/decoding.md states them for users.
+//
+// Input beyond a limit fails with Errc::limit and a message that names the limit.
+#pragma once
+
+#include <cstddef>
+
+namespace cordwood::decoding {
+
+inline constexpr std::size_t kMaxPayloadBytes = std::size_t{64} << 20;
+inline constexpr std::size_t kMaxJsonBytes = std::size_t{64} << 20;  // of one decoded key or value
+inline constexpr std::size_t kMaxDepth = 200;                        // objects and arrays inside each other
+inline constexpr std::size_t kMaxDecimalBytes = 4096;                // a longer decimal is shown as bytes
+
+// The most values, at all depths together, in a payload of this size. Some values take no bytes, such as Avro's null or
+// a Protobuf field with its default, so the size alone does not bound the work.
+constexpr std::size_t max_values(std::size_t payload_bytes) {
+  return 100'000 + (16 * payload_bytes);
+}
+
+inline constexpr std::size_t kMaxSchemaBytes = std::size_t{8} << 20;  // one schema with all of its references
+inline constexpr std::size_t kMaxSchemaReferences = 1000;             // direct and indirect
+inline constexpr std::size_t kMaxSchemaDepth = 500;
+
+}  // namespace cordwood::decoding
