@@ -18,6 +18,7 @@
 #include "broker/configs/listeners.h"
 #include "broker/configs/log/roll_limits.h"
 #include "broker/configs/placeholders.h"
+#include "broker/configs/security/provided_values.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
 #include "broker/metadata/image.h"
@@ -189,6 +190,7 @@ Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger)
   config.given = last_values(settings);
   for (const Setting& setting : settings) config.origins[setting.key] = setting.origin;
   std::erase_if(config.origins, [](const auto& origin) { return origin.second.empty(); });
+  configs::record_provided_values(settings, config);
   TRY(join_node_id_and_broker_id(config.given));
   TRY(check_values(config.given));
   TRY(configs::read_process_roles(config));

@@ -3,14 +3,11 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 
 #include "broker/config.h"
 #include "broker/metadata/topic_name.h"
-#include "broker/role/cluster_role.h"
 #include "client/admin/configs.h"
-#include "client/admin/groups.h"
 #include "client/producer/producer.h"
 #include "client/admin/topics.h"
 #include "datadir/rendering.h"
@@ -23,76 +20,9 @@ constexpr DurationMs kRequestTimeout{5'000};
 constexpr DurationMs kActionTimeout{10'000};
 constexpr DurationMs kMetadataPoll{5};
 
-class QuietListener final : public client::ProducerListener {
- public:
-  void cannot_connect(const client::Node&, const std::string&) override {}
-  void unresolvable(const client::HostPort&) override {}
-  void metadata_mistakes(std::int32_t, const std::vector<client::TopicMistake>&) override {}
-  void will_retry(const TopicPartition&, const client::Failure&, std::int32_t) override {}
-};
-
-Error error_of(const client::Failure& failure) {
-  using protocol::ErrorCode;
-  switch (failure.code) {
-    case ErrorCode::UNKNOWN_TOPIC_OR_PARTITION:
-    case ErrorCode::UNKNOWN_TOPIC_ID:
-    case ErrorCode::GROUP_ID_NOT_FOUND: return {Errc::not_found, failure.message};
-    case ErrorCode::TOPIC_ALREADY_EXISTS: return {Errc::exists, failure.message};
-    case ErrorCode::REQUEST_TIMED_OUT:
-    case ErrorCode::NETWORK_EXCEPTION: return {Errc::closed, failure.message};
-    case ErrorCode::UNKNOWN_MEMBER_ID:
-    case ErrorCode::REBALANCE_IN_PROGRESS:
-    case ErrorCode::NON_EMPTY_GROUP: return {Errc::locked, failure.message};
-    case ErrorCode::TOPIC_AUTHORIZATION_FAILED:
-    case ErrorCode::GROUP_AUTHORIZATION_FAILED:
-    case ErrorCode::CLUSTER_AUTHORIZATION_FAILED:
-      return {Errc::invalid, fmt::format("the cluster's ACLs do not allow this for the broker's own principal, which the inspector uses: {}",
-                                         failure.message)};
-    default: return {Errc::invalid, failure.message};
-  }
-}
-
-Result<void> check_not_internal(const std::string& topic) {
-  if (!has_internal_name(topic)) return {};
-  return Error{Errc::unsupported, fmt::format("the inspector cannot change '{}': names that start with __ are reserved for internal topics", topic)};
-}
-
 Result<std::int32_t> checked_partition_count(std::int64_t partitions) {
   if (partitions < 1 || partitions > 100'000) return Error{Errc::invalid, "partitions: must be 1 to 100000"};
   return static_cast<std::int32_t>(partitions);
-}
-
-// The log start offset and the high watermark of each partition.
-using ReadableRanges = std::map<client::GroupPartition, std::pair<std::int64_t, std::int64_t>>;
-
-Result<ReadableRanges> local_ranges(const broker::View& view, const std::vector<TopicPartition>& partitions) {
-  ReadableRanges ranges;
-  for (const TopicPartition& name : partitions) {
-    const auto partition = view.find(name);
-    if (partition == nullptr) return Error{Errc::closed, fmt::format("{} is not online", name.to_string())};
-    const std::int64_t start = partition->log()->log_start_offset().value;
-    ranges[{name.topic, name.partition.value}] = {start, partition->log()->high_watermark().value};
-  }
-  return ranges;
-}
-
-Result<ReadableRanges> ranges_at_leaders(client::Groups& groups, const std::vector<TopicPartition>& partitions, MonotonicNs deadline) {
-  const auto list_offsets = [&](std::int64_t timestamp) {
-    std::map<client::GroupPartition, std::int64_t> wanted;
-    for (const TopicPartition& name : partitions) wanted[{name.topic, name.partition.value}] = timestamp;
-    return groups.offsets_at(wanted, deadline);
-  };
-  const auto starts = list_offsets(client::kEarliestTimestamp);
-  if (!starts) return error_of(starts.error());
-  const auto ends = list_offsets(client::kLatestTimestamp);
-  if (!ends) return error_of(ends.error());
-  ReadableRanges ranges;
-  for (const auto& [partition, start] : *starts) {
-    const client::FoundOffset end = ends->at(partition);
-    if (!start || !end) return Error{Errc::closed, fmt::format("the leader of {} returned no offset", partition.to_string())};
-    ranges[partition] = {*start, std::max(*start, *end)};
-  }
-  return ranges;
 }
 
 }  // namespace
@@ -124,6 +54,10 @@ Result<client::ClusterOptions> Actions::cluster_options() {
   options.api_timeout = kActionTimeout;
   options.pause = [this](DurationMs wait) { return pause(wait); };
   return options;
+}
+
+ActionContext Actions::context(Source& source) {
+  return {source, clock_, [this] { return cluster_options(); }};
 }
 
 Result<api::Done> Actions::produce(const api::ProduceQuery& query, const api::ProduceBody& body) {
@@ -231,55 +165,6 @@ Result<api::Done> Actions::change_settings(const api::ChangeSettingsQuery& query
 Result<api::SettingsPreview> Actions::preview_settings(Source& source, const api::PreviewSettingsQuery& query, const api::SettingChanges& body) {
   TRY(check_not_internal(query.topic));
   return preview_topic_settings(view_, source, clock_, query.topic, body);
-}
-
-Result<api::Done> Actions::reset_offsets(Source& source, const api::ResetOffsetsQuery& query, const api::OffsetReset& body) {
-  const GroupFacts group = TRY(source.group(query.group));
-  if (group.type == api::GroupType::share) {
-    return Error{Errc::invalid, "a share group has no committed offsets; use kafka-share-groups --reset-offsets"};
-  }
-  if (group.member_count > 0) {
-    return Error{Errc::locked, fmt::format("the group has active members ({}); stop them before you reset its offsets", group.member_count)};
-  }
-  const auto topic = view_.image()->topic(body.topic);
-  if (!topic) return Error{Errc::not_found, fmt::format("there is no topic '{}'", body.topic)};
-  std::optional<std::int64_t> wanted;
-  if (body.to != "earliest" && body.to != "latest") {
-    std::int64_t number = 0;
-    const char* const end = body.to.data() + body.to.size();
-    const auto [stop, error] = std::from_chars(body.to.data(), end, number);
-    if (error != std::errc() || stop != end || number < 0) return Error{Errc::invalid, "to: must be 'earliest', 'latest' or an offset"};
-    wanted = number;
-  }
-  std::vector<TopicPartition> partitions;
-  for (const auto& [id, state] : topic->partitions) {
-    if (!body.partition || *body.partition == id.value) partitions.push_back({body.topic, id});
-  }
-  if (partitions.empty()) return Error{Errc::invalid, fmt::format("partition: {} has no such partition", body.topic)};
-  QuietListener listener;
-  client::Cluster cluster(TRY(cluster_options()), clock_, listener);
-  client::Groups groups(cluster, [](const std::string&) {});
-  const ReadableRanges ranges =
-      TRY(view_.role().has_other_brokers() ? ranges_at_leaders(groups, partitions, cluster.deadline())
-                                           : local_ranges(view_, partitions));
-  std::map<client::GroupPartition, std::int64_t> offsets;
-  std::string said;
-  for (const auto& [partition, range] : ranges) {
-    const auto [start, end] = range;
-    const std::int64_t offset = wanted ? std::clamp(*wanted, start, end) : body.to == "earliest" ? start : end;
-    offsets[partition] = offset;
-    if (offsets.size() <= 10) said += fmt::format("{}{}-{} to {}", said.empty() ? "" : ", ", body.topic, partition.partition, offset);
-  }
-  if (offsets.size() > 10) said += fmt::format(" and {} more", offsets.size() - 10);
-  const auto committed = groups.commit(query.group, offsets, cluster.deadline());
-  if (!committed) return error_of(committed.error());
-  api::Done done;
-  done.says = fmt::format("Reset the offsets of {}: {}.", query.group, said);
-  if (offsets.size() == 1) {
-    done.partition = offsets.begin()->first.partition;
-    done.offset = offsets.begin()->second;
-  }
-  return done;
 }
 
 Result<api::Done> Actions::retain(const TopicPartition& partition) {

@@ -12,6 +12,7 @@
 #include "broker/maintenance.h"
 #include "broker/view.h"
 #include "client/cluster.h"
+#include "inspector/actions/action_context.h"
 #include "inspector/api.h"
 #include "inspector/sources/source.h"
 #include "node/http/client_route.h"
@@ -30,8 +31,6 @@ class Actions {
   Result<api::Done> produce(const api::ProduceQuery& query, const api::ProduceBody& body);
   // Errors: not_found; invalid for what the controller refuses.
   Result<api::Done> add_partitions(const api::AddPartitionsQuery& query, const api::PartitionCount& body);
-  // Errors: not_found; locked while the group has members; invalid.
-  Result<api::Done> reset_offsets(Source& source, const api::ResetOffsetsQuery& query, const api::OffsetReset& body);
   // Errors: not_found; closed while the log loads; invalid for a compaction of a log that is not compacted; locked while the cleaner is
   // at it; io.
   Result<api::Done> maintain(const api::MaintainQuery& query, const api::Maintenance& body);
@@ -43,6 +42,9 @@ class Actions {
   Result<api::Done> change_settings(const api::ChangeSettingsQuery& query, const api::SettingChanges& body);
   // Changes nothing. `source` must describe the same broker.
   Result<api::SettingsPreview> preview_settings(Source& source, const api::PreviewSettingsQuery& query, const api::SettingChanges& body);
+
+  // For the functions in actions/. `source` must describe the same broker.
+  ActionContext context(Source& source);
 
   // What waits for an answer of the broker gives up.
   void stop();

@@ -8,11 +8,14 @@
 
 #include "base/text/strings.h"
 #include "broker/metadata/topic_name.h"
+#include "inspector/actions/empty_topic.h"
+#include "inspector/actions/group_actions.h"
 #include "inspector/cluster/cluster_view.h"
 #include "inspector/cluster/integrity_view.h"
 #include "inspector/cluster/replication_view.h"
 #include "inspector/group_view.h"
 #include "inspector/paging.h"
+#include "inspector/settings/acl_view.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/share_progress.h"
 #include "inspector/transaction_views.h"
@@ -343,8 +346,30 @@ Result<api::Done> SourceHandlers::add_partitions(const api::AddPartitionsQuery& 
 
 Result<api::Done> SourceHandlers::reset_offsets(const api::ResetOffsetsQuery& query, const api::OffsetReset& body) {
   if (actions_ == nullptr) return refused();
-  return actions_->reset_offsets(source_, query, body);
+  return reset_group_offsets(actions_->context(source_), query.group, body);
 }
+
+Result<api::ResetPreview> SourceHandlers::preview_reset(const api::PreviewResetQuery& query, const api::OffsetReset& body) {
+  if (actions_ == nullptr) return refused();
+  return preview_offset_reset(actions_->context(source_), query.group, body);
+}
+
+Result<api::Done> SourceHandlers::delete_group(const api::DeleteGroupQuery& query, const api::GroupDeletion& body) {
+  if (actions_ == nullptr) return refused();
+  return delete_idle_group(actions_->context(source_), query.group, body);
+}
+
+Result<api::EmptiedTopic> SourceHandlers::empty_topic(const api::EmptyTopicQuery& query, const api::RecordDeletion& body) {
+  if (actions_ == nullptr) return refused();
+  return delete_all_records(actions_->context(source_), query.topic, body);
+}
+
+Result<api::AclPage> SourceHandlers::acls(const api::AclsQuery& query) {
+  const Page page = TRY(page_of(query.from, query.limit));
+  return view_acls(*source_.placement().image, query.search.value_or(""), page);
+}
+
+Result<api::BrokerSettings> SourceHandlers::broker_settings(const api::BrokerSettingsQuery&) { return source_.broker_settings(); }
 
 Result<api::Done> SourceHandlers::maintain(const api::MaintainQuery& query, const api::Maintenance& body) {
   if (actions_ == nullptr) return refused();

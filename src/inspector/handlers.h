@@ -64,6 +64,11 @@ class SourceHandlers final : public api::Handlers {
   Result<api::Done> produce(const api::ProduceQuery& query, const api::ProduceBody& body) override;
   Result<api::Done> add_partitions(const api::AddPartitionsQuery& query, const api::PartitionCount& body) override;
   Result<api::Done> reset_offsets(const api::ResetOffsetsQuery& query, const api::OffsetReset& body) override;
+  Result<api::ResetPreview> preview_reset(const api::PreviewResetQuery& query, const api::OffsetReset& body) override;
+  Result<api::Done> delete_group(const api::DeleteGroupQuery& query, const api::GroupDeletion& body) override;
+  Result<api::EmptiedTopic> empty_topic(const api::EmptyTopicQuery& query, const api::RecordDeletion& body) override;
+  Result<api::AclPage> acls(const api::AclsQuery& query) override;
+  Result<api::BrokerSettings> broker_settings(const api::BrokerSettingsQuery& query) override;
   Result<api::Done> maintain(const api::MaintainQuery& query, const api::Maintenance& body) override;
   Result<api::Storage> storage(const api::StorageQuery& query) override;
   Result<api::RateSeries> rates(const api::RatesQuery& query) override;

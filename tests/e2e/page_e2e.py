@@ -238,6 +238,29 @@ def on_broker_with_token(folder, chosen):
         look(["token"], inspector_address(broker), "token", chosen)
 
 
+def on_routine_actions(folder, chosen):
+    """Both partitions of `orders` get records of 13:00, 14:00 and 15:00 UTC, those of partition 1 a day earlier."""
+    if chosen and "routine" not in chosen:
+        return
+    settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true",
+                "cordwood.inspector.token": "routine-token", "offsets.topic.num.partitions": "1", "super.users": "User:ANONYMOUS",
+                "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+    with harness.Cordwood(folder, ["routine-data"], settings, name="routine") as broker:
+        broker.start()
+        with wire.Connection(broker.port) as connection:
+            wire.create_topic(connection, "orders", 2, {"retention.ms": "-1"})
+            for partition, committed in enumerate([3, 0]):
+                for hour in (13, 14, 15):
+                    time_ms = 1_769_817_600_000 + (hour - 24 * partition) * 3_600_000  # from 2026-01-31
+                    check_equal(wire.produce(connection, "orders", partition, wire.batch([(b"k", b"v")], time_ms))[0], 0, "a produce")
+                tool("consumer-groups", "--bootstrap-server", broker.address(), "--group", "billing", "--topic", f"orders:{partition}",
+                     "--reset-offsets", "--to-offset", str(committed), "--execute")
+        acls = ["acls", "--bootstrap-server", broker.address(), "--add"]
+        tool(*acls, "--allow-principal", "User:billing", "--consumer", "--topic", "orders", "--group", "billing")
+        tool(*acls, "--deny-principal", "User:<b>eve</b>", "--topic", "pay", "--resource-pattern-type", "prefixed")
+        look(["routine"], inspector_address(broker), "routine", chosen)
+
+
 @contextlib.contextmanager
 def three_brokers(folder):
     """`cordwood --brokers 3` with the topic `orders`. Yields the bootstrap servers and the address of broker 1's inspector."""
@@ -289,6 +312,7 @@ def cluster_shots(folder, out):
 def on_directories(folder, chosen):
     on_cluster(folder, chosen)
     on_broker_with_token(folder, chosen)
+    on_routine_actions(folder, chosen)
     on_coordinators(folder, chosen)
     on_group_types(folder, chosen)
     for make, what, scripts in [(lambda at: golden_copy(at, "golden"), "golden", ON_GOLDEN), (damaged_copy, "damaged", ON_DAMAGED),

@@ -247,6 +247,11 @@ def test_a_broker_in_another_process_says_what_it_cannot_know(cluster, at, creat
         assert groups["rows"] == []
         assert "have their coordinator on broker" in groups["warnings"][0]
         assert "coordinates the group id" in far.call("groups/billing")[1]["error"]
+        (change,) = far.post("groups/billing/offsets/preview", topic="spread", to="2999-01-01T00:00:00Z")["partitions"]
+        assert (change["old_offset"], change["new_offset"]) == ("0", "0")
+        assert far.post("groups/billing/offsets", topic="spread", to="latest")["offset"] == "0"
+        far.post("groups/billing/deletion", confirm="billing")
+        assert far.call("groups/billing/deletion", {"confirm": "billing"})[0] == 404
         assert "coordinates the transactional id" in far.call("transaction?id=pay")[1]["error"]
         (transaction,) = far.get("open-transactions")["rows"]
         assert transaction["standing"] == "unknown"

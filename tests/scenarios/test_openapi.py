@@ -127,7 +127,12 @@ def use_broker(start_broker, cordwood):
     cordwood("consumer-groups", "--bootstrap-server", broker.address(), *commit)
     with group_types_scene.play(broker):
         api.call("reset_offsets", {"topic": "orders", "to": "earliest"}, group="billing")
+        api.call("preview_reset", {"topic": "orders", "to": "2026-01-31T14:00:00Z"}, group="billing")
         assert read_groups(api) == 3
+    api.call("delete_group", {"confirm": "billing"}, group="billing")
+    api.call("empty_topic", {"confirm": "orders"}, topic="orders")
+    api.call("broker_settings")
+    api.call("acls")
     for name in ("about", "storage", "integrity", "topics", "openapi", "metrics", "ready", "live"):
         api.call(name)
     for demo in api.call("demos")["rows"]:

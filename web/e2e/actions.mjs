@@ -92,6 +92,7 @@ for (const { shape, options } of kIsLong ? shapes : shapes.slice(0, 1)) {
   await run(`reset, ${shape}`, { ...options, allowed: [400, 409] }, async (page) => {
     await opened(page, '/groups/resting', 'Reset offsets…');
     await look(page, `reset, ${shape}`);
+    await done(page, 'Preview', /Old\s+New/);
     await done(page, 'Reset', /Reset the offsets of/);
     const offsets = (await ask('/api/v1/groups/resting')).offsets;
     expect(
@@ -101,12 +102,12 @@ for (const { shape, options } of kIsLong ? shapes : shapes.slice(0, 1)) {
     await dialog(page).locator('select').last().selectOption('offset');
     await dialog(page).getByLabel('Next offset to read').fill('no number');
     await soon('what is no offset is refused', async () =>
-      dialog(page).getByRole('button', { name: 'Reset', exact: true }).isDisabled(),
+      dialog(page).getByRole('button', { name: 'Preview', exact: true }).isDisabled(),
     );
     await look(page, `reset to an offset, ${shape}`);
     await opened(page, '/groups/departures', 'Reset offsets…');
     await soon('it warns of members', async () => (await dialog(page).innerText()).includes('has active members'));
-    await done(page, 'Reset', /member|active|not empty|refuse/i);
+    await done(page, 'Preview', /member|active|not empty|refuse/i);
     await look(page, `refused, ${shape}`);
   });
 

@@ -26,6 +26,8 @@
   import Demo from './views/demos/Demo.svelte';
   import Demos from './views/demos/Demos.svelte';
   import Partition from './views/partition/Partition.svelte';
+  import Acls from './views/settings/Acls.svelte';
+  import BrokerSettings from './views/settings/BrokerSettings.svelte';
 
   let main = $state<HTMLElement>();
   const view = gradually(() => 1, 1);
@@ -76,6 +78,10 @@
         return 'Cluster';
       case 'storage':
         return 'Storage';
+      case 'settings':
+        return 'Broker settings';
+      case 'acls':
+        return 'ACLs';
       case 'about':
         return 'About';
       case 'unknown':
@@ -155,6 +161,10 @@
     <Cluster />
   {:else if route.view === 'storage'}
     <Storage />
+  {:else if route.view === 'settings'}
+    <BrokerSettings query={route.query} />
+  {:else if route.view === 'acls'}
+    <Acls query={route.query} />
   {:else if route.view === 'about'}
     <About />
   {:else}

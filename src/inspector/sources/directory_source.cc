@@ -10,6 +10,7 @@
 #include "broker/directory_claim.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/topic_name.h"
+#include "inspector/settings/broker_settings_view.h"
 #include "inspector/sources/internal_topic.h"
 #include "inspector/sources/settings_text.h"
 #include "inspector/views/partition_checks.h"
@@ -395,6 +396,11 @@ api::About DirectorySource::about() {
 }
 
 Placement DirectorySource::placement() { return look()->placement(); }
+
+api::BrokerSettings DirectorySource::broker_settings() {
+  const auto look = this->look();
+  return view_stored_broker_settings(look->data.config, *look->data.image);
+}
 
 std::shared_ptr<const TopicTable> DirectorySource::topics() {
   auto look = this->look();

@@ -35,6 +35,7 @@ class DirectorySource final : public Source {
   api::Mode mode() const override { return api::Mode::directory; }
   api::About about() override;
   Placement placement() override;
+  api::BrokerSettings broker_settings() override;
   std::shared_ptr<const TopicTable> topics() override;
   std::string cleanup_policy(const std::string& topic) override;
   Result<api::Topic> topic(const std::string& name) override;

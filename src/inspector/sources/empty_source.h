@@ -18,6 +18,7 @@ class EmptySource final : public Source {
   api::Mode mode() const override { return api::Mode::directory; }
   api::About about() override { return {.mode = mode(), .node_id = node_id_.value, .warnings = {reason_}}; }
   Placement placement() override { return {std::make_shared<const broker::metadata::Image>(), node_id_, true}; }
+  api::BrokerSettings broker_settings() override { return {.limits = reason_}; }
   std::shared_ptr<const TopicTable> topics() override { return std::make_shared<const TopicTable>(); }
   std::string cleanup_policy(const std::string& /*topic*/) override { return "none"; }
   Result<api::Topic> topic(const std::string& /*name*/) override { return absent(); }

@@ -15,6 +15,7 @@
 #include "broker/role/cluster_role.h"
 #include "inspector/cluster/coordinator_coverage.h"
 #include "inspector/cluster/integrity_view.h"
+#include "inspector/settings/broker_settings_view.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/share_progress.h"
 #include "inspector/sources/settings_text.h"
@@ -113,6 +114,8 @@ LiveSource::LiveSource(const broker::View& view, const Clock& clock, TimestampMs
     : view_(view), clock_(clock), started_(started), peers_{&view, cluster, &view.config()} {}
 
 Placement LiveSource::placement() { return {view_.image(), view_.config().node_id, view_.role().has_other_brokers()}; }
+
+api::BrokerSettings LiveSource::broker_settings() { return view_broker_settings(view_.config(), *view_.image()); }
 
 api::About LiveSource::about() {
   api::About about;

@@ -51,6 +51,7 @@ class LiveSource : public Source {
   api::Mode mode() const override { return api::Mode::broker; }
   api::About about() override;
   Placement placement() override;
+  api::BrokerSettings broker_settings() override;
   std::shared_ptr<const TopicTable> topics() override;
   std::string cleanup_policy(const std::string& topic) override;
   Result<api::Topic> topic(const std::string& name) override;

@@ -8,6 +8,7 @@
 #include "broker/broker_testing.h"
 #include "broker/groups/coordinator.h"
 #include "inspector/actions.h"
+#include "inspector/actions/group_actions.h"
 #include "inspector/ticker.h"
 #include "inspector/views/views.h"
 #include "node/metrics.h"
@@ -257,11 +258,11 @@ TEST_F(LiveSourceTest, RefusesActionsOnWhatIsNotThere) {
   api::ProduceBody body;
   body.partition = 2;
   EXPECT_EQ(actions_.produce({.topic = "orders"}, body).error().code, Errc::invalid);
-  EXPECT_EQ(actions_.reset_offsets(source_, {.group = "nobody"}, {.topic = "orders", .partition = {}, .to = "earliest"}).error().code, Errc::not_found);
+  EXPECT_EQ(reset_group_offsets(actions_.context(source_), "nobody", {.topic = "orders", .partition = {}, .to = "earliest"}).error().code, Errc::not_found);
   commit("readers", "orders", 0);
-  EXPECT_EQ(actions_.reset_offsets(source_, {.group = "readers"}, {.topic = "orders", .partition = {}, .to = "sometime"}).error().code, Errc::invalid);
-  EXPECT_EQ(actions_.reset_offsets(source_, {.group = "readers"}, {.topic = "nothing", .partition = {}, .to = "0"}).error().code, Errc::not_found);
-  EXPECT_EQ(actions_.reset_offsets(source_, {.group = "readers"}, {.topic = "orders", .partition = 9, .to = "0"}).error().code, Errc::invalid);
+  EXPECT_EQ(reset_group_offsets(actions_.context(source_), "readers", {.topic = "orders", .partition = {}, .to = "sometime"}).error().code, Errc::invalid);
+  EXPECT_EQ(reset_group_offsets(actions_.context(source_), "readers", {.topic = "nothing", .partition = {}, .to = "0"}).error().code, Errc::not_found);
+  EXPECT_EQ(reset_group_offsets(actions_.context(source_), "readers", {.topic = "orders", .partition = 9, .to = "0"}).error().code, Errc::invalid);
   EXPECT_EQ(actions_.add_partitions({.topic = "orders"}, {.partitions = 0}).error().code, Errc::invalid);
 }
 

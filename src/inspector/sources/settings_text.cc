@@ -47,15 +47,14 @@ constexpr std::array kWords{
     SettingWords{"unclean.leader.election.enable", "Whether an out-of-sync replica may become leader, which can lose records."},
 };
 
-// Returns the name of the file, the variable or the flag that set `key`.
+}  // namespace
+
 std::string startup_source(const broker::Config& config, const std::string& key) {
   const auto origin = config.origins.find(key);
   if (origin == config.origins.end()) return source_words(ConfigSource::static_broker);
   const std::string_view place = origin->second;
   return std::string(io::file_name(place.substr(0, place.rfind(" line "))));
 }
-
-}  // namespace
 
 const char* source_words(ConfigSource source) {
   switch (source) {

@@ -114,6 +114,8 @@ class Source {
   // All but version, actions and the time.
   virtual api::About about() = 0;
   virtual Placement placement() = 0;
+  // Secrets are already withheld.
+  virtual api::BrokerSettings broker_settings() = 0;
   // Not older than half a second, or of a directory what is said about its refreshing.
   virtual std::shared_ptr<const TopicTable> topics() = 0;
   virtual std::string cleanup_policy(const std::string& topic) = 0;

@@ -13,6 +13,7 @@
     group: 'groups',
     transaction: 'transactions',
     demo: 'demos',
+    acls: 'settings',
   };
   const section = $derived(parents[route.view] ?? route.view);
 
@@ -22,6 +23,7 @@
     { id: 'groups', href: '/groups', title: 'Groups' },
     { id: 'transactions', href: '/transactions', title: 'Transactions' },
     { id: 'storage', href: '/storage', title: 'Storage' },
+    { id: 'settings', href: '/settings', title: 'Settings' },
     { id: 'demos', href: '/demos', title: 'Demos' },
     { id: 'about', href: '/about', title: 'About' },
   ]);

@@ -84,6 +84,59 @@ export interface LogDir {
   offline: string | null;
 }
 
+export interface BrokerSetting {
+  /** the setting's name */
+  name: string;
+  /** the value in effect; null if there is none or if it is withheld */
+  value: string | null;
+  /** why the value is not shown */
+  withheld: string | null;
+  /** "dynamic broker", "dynamic default broker", "default", or the file, variable or flag that the broker started with */
+  source: string;
+  /** whether nothing sets it */
+  is_default: boolean;
+  /** whether Cordwood ignores the setting */
+  ignored: boolean;
+  /** what the setting does */
+  says: string | null;
+}
+
+export interface BrokerSettings {
+  /** the settings, by name */
+  rows: BrokerSetting[];
+  /** why settings may be missing */
+  limits: string | null;
+}
+
+/** The words are those of kafka-acls. */
+export interface Acl {
+  /** such as TOPIC, GROUP or CLUSTER */
+  resource_type: string;
+  /** a name, a prefix, or * for all resources */
+  resource_name: string;
+  /** LITERAL or PREFIXED */
+  pattern_type: string;
+  /** such as User:alice */
+  principal: string;
+  /** the client's address, or * for all */
+  host: string;
+  /** such as READ, WRITE or ALL */
+  operation: string;
+  /** ALLOW or DENY */
+  permission: string;
+}
+
+export interface AclPage {
+  /** the number of ACLs */
+  total: number;
+  /** those that match `search` */
+  matching: number;
+  /** the requested page of them, by resource and principal */
+  rows: Acl[];
+  /** the `from` of the next page; null on the last page */
+  next: number | null;
+}
+
 export type BrokerState =
   | 'running' // the controller lets it lead partitions
   | 'fenced' // it is starting, has stopped, or has missed its heartbeats
@@ -1828,8 +1881,56 @@ export interface OffsetReset {
   topic: string;
   /** by default, all partitions of the topic */
   partition: number | null;
-  /** "earliest", "latest" or an offset */
+  /** "earliest", "latest", an offset, or an RFC 3339 time for the first record at or after it (the log end if there is none) */
   to: string;
+}
+
+export interface OffsetChange {
+  /** the partition number */
+  partition: number;
+  /** the committed offset; null if the group has none */
+  old_offset: Long | null;
+  /** the offset that the reset would commit */
+  new_offset: Long;
+  /** the log start offset */
+  log_start: Long;
+  /** the high watermark */
+  log_end: Long;
+}
+
+export interface ResetPreview {
+  /** the partitions that the reset covers, in order */
+  partitions: OffsetChange[];
+}
+
+export interface GroupDeletion {
+  /** the group id again */
+  confirm: string;
+}
+
+export interface RecordDeletion {
+  /** the topic's name again */
+  confirm: string;
+  /** by default, all partitions of the topic */
+  partition: number | null;
+}
+
+export interface EmptiedPartition {
+  /** the partition number */
+  partition: number;
+  /** the new log start offset; null after an error */
+  log_start: Long | null;
+  /** why the partition was not emptied */
+  error: string | null;
+}
+
+export interface EmptiedTopic {
+  /** what was done */
+  says: string;
+  /** the partitions with an error */
+  failed: number;
+  /** the outcome for each partition, in order */
+  partitions: EmptiedPartition[];
 }
 
 export type MaintenanceKind =
@@ -2025,6 +2126,23 @@ export interface Demo {
 /** Describes the broker or directory, and says whether actions are enabled. */
 export const about = (signal?: AbortSignal): Promise<About> =>
   get<About>('/api/v1/about', signal);
+
+/** Lists this broker's settings with their sources. Values that may be secret are withheld. */
+export const brokerSettings = (signal?: AbortSignal): Promise<BrokerSettings> =>
+  get<BrokerSettings>('/api/v1/settings', signal);
+
+export interface AclsQuery {
+  /** only ACLs with this text in any field, in any case */
+  search?: string;
+  /** the number of rows to skip */
+  from?: number;
+  /** the maximum number of rows, 1 to 500 (default 100) */
+  limit?: number;
+}
+
+/** Lists the ACLs in the metadata. `authorizer` in /api/v1/about says whether they are enforced. */
+export const acls = (query: AclsQuery = {}, signal?: AbortSignal): Promise<AclPage> =>
+  get<AclPage>(address('/api/v1/acls', [], { ...query }), signal);
 
 export interface ClusterQuery {
   /** the number of rows to skip */
@@ -2426,6 +2544,33 @@ export interface ResetOffsetsQuery {
 /** Resets the committed offsets of a group that has no members. */
 export const resetOffsets = (query: ResetOffsetsQuery, body: OffsetReset): Promise<Done> =>
   post<Done>(address('/api/v1/groups/{group}/offsets', ['group'], { ...query }), body);
+
+export interface PreviewResetQuery {
+  /** the group id */
+  group: string;
+}
+
+/** Validates a reset and shows the old and new offsets. Nothing is changed. */
+export const previewReset = (query: PreviewResetQuery, body: OffsetReset): Promise<ResetPreview> =>
+  post<ResetPreview>(address('/api/v1/groups/{group}/offsets/preview', ['group'], { ...query }), body);
+
+export interface DeleteGroupQuery {
+  /** the group id */
+  group: string;
+}
+
+/** Deletes a group of any type with its offsets. The group must have no members. */
+export const deleteGroup = (query: DeleteGroupQuery, body: GroupDeletion): Promise<Done> =>
+  post<Done>(address('/api/v1/groups/{group}/deletion', ['group'], { ...query }), body);
+
+export interface EmptyTopicQuery {
+  /** the topic's name */
+  topic: string;
+}
+
+/** Deletes all records of a topic or of one partition. It succeeds if any partition does, so check `failed`. Internal topics and those with cleanup.policy=compact cannot be emptied. */
+export const emptyTopic = (query: EmptyTopicQuery, body: RecordDeletion): Promise<EmptiedTopic> =>
+  post<EmptiedTopic>(address('/api/v1/topics/{topic}/records/deletion', ['topic'], { ...query }), body);
 
 export interface MaintainQuery {
   /** the topic's name */

@@ -14,6 +14,8 @@ export type Route =
   | { view: 'demo'; name: string; query: Query }
   | { view: 'cluster'; query: Query }
   | { view: 'storage'; query: Query }
+  | { view: 'settings'; query: Query }
+  | { view: 'acls'; query: Query }
   | { view: 'about'; query: Query }
   | { view: 'unknown'; path: string; query: Query };
 
@@ -54,6 +56,9 @@ export function parse(path: string, search: string): Route {
       return second === undefined ? { view: 'cluster', query } : unknown;
     case 'storage':
       return second === undefined ? { view: 'storage', query } : unknown;
+    case 'settings':
+    case 'acls':
+      return second === undefined ? { view: first, query } : unknown;
     case 'about':
       return second === undefined ? { view: 'about', query } : unknown;
     default:

@@ -8,6 +8,7 @@
   import { loader } from '../lib/loader.svelte';
   import { setQuery, withQuery } from '../lib/navigation.svelte';
   import { href, transactionHref, type Query } from '../lib/router';
+  import DeleteGroup from '../components/actions/DeleteGroup.svelte';
   import ResetOffsets from '../components/actions/ResetOffsets.svelte';
   import Badge from '../components/common/Badge.svelte';
   import From from '../components/common/From.svelte';
@@ -24,7 +25,7 @@
   const loaded = loader((signal) => api.group({ group }, signal));
   const value = $derived(loaded.value);
   every(2000, () => loaded.refresh());
-  let resetting = $state(false);
+  let dialog = $state<'reset' | 'delete' | null>(null);
 
   type Row = api.GroupOffset;
   const idOf = (row: Row): string => `${row.topic}-${row.partition}`;
@@ -148,8 +149,12 @@
     <nav class="crumbs" aria-label="Breadcrumb"><a href="/groups">Groups</a> /</nav>
     <h1>{group}</h1>
     {#if value !== null}<Sentence text={says} />{/if}
-    {#if subject.actions && value !== null && value.type !== 'share' && loaded.error?.status !== 404}
-      <div class="actions"><button type="button" onclick={() => (resetting = true)}>Reset offsets…</button></div>
+    {#if subject.actions && value !== null && loaded.error?.status !== 404}
+      <div class="actions" role="group" aria-label="Actions">
+        {#if value.type !== 'share'}<button type="button" onclick={() => (dialog = 'reset')}>Reset offsets…</button
+          >{/if}
+        <button type="button" onclick={() => (dialog = 'delete')}>Delete…</button>
+      </div>
     {/if}
   </div>
   {#if loaded.error !== null}
@@ -373,8 +378,10 @@
   {/if}
 </div>
 
-{#if resetting && value !== null}
-  <ResetOffsets group={value} onclose={() => (resetting = false)} ondone={() => loaded.reload()} />
+{#if dialog === 'reset' && value !== null}
+  <ResetOffsets group={value} onclose={() => (dialog = null)} ondone={() => loaded.reload()} />
+{:else if dialog === 'delete' && value !== null}
+  <DeleteGroup group={value} onclose={() => (dialog = null)} />
 {/if}
 
 <style>
@@ -382,6 +389,8 @@
     display: none;
   }
   .actions {
+    display: flex;
+    gap: 6px;
     margin-left: auto;
   }
   .detail {

@@ -26,6 +26,7 @@
   import AddPartitions from '../components/actions/AddPartitions.svelte';
   import DeleteTopic from '../components/actions/DeleteTopic.svelte';
   import EditSettings from '../components/actions/EditSettings.svelte';
+  import EmptyTopic from '../components/actions/EmptyTopic.svelte';
   import Maintain from '../components/actions/Maintain.svelte';
   import Produce from '../components/actions/Produce.svelte';
   import Badge from '../components/common/Badge.svelte';
@@ -62,7 +63,7 @@
     untrack(() => live.sample(topic, clock.now, records, size));
   });
 
-  let dialog = $state<'produce' | 'partitions' | 'maintain' | 'settings' | 'delete' | null>(null);
+  let dialog = $state<'produce' | 'partitions' | 'maintain' | 'settings' | 'empty' | 'delete' | null>(null);
   const tab = $derived(query['tab'] === 'search' || query['tab'] === 'follow' ? query['tab'] : '');
   const tabs = $derived(
     [
@@ -279,6 +280,7 @@
         <button type="button" onclick={() => (dialog = 'partitions')}>Add partitions…</button>
         <button type="button" onclick={() => (dialog = 'maintain')}>Roll, retain, compact…</button>
         <button type="button" onclick={() => (dialog = 'settings')}>Edit settings…</button>
+        <button type="button" onclick={() => (dialog = 'empty')}>Empty…</button>
         <button type="button" onclick={() => (dialog = 'delete')}>Delete…</button>
       </div>
     {/if}
@@ -472,6 +474,8 @@
     onclose={() => (dialog = null)}
     ondone={() => loaded.reload()}
   />
+{:else if dialog === 'empty'}
+  <EmptyTopic {topic} partitions={rows.length} onclose={() => (dialog = null)} ondone={() => loaded.reload()} />
 {:else if dialog === 'delete'}
   <DeleteTopic {topic} partitions={rows.length} sizeBytes={size} onclose={() => (dialog = null)} />
 {/if}

@@ -5,6 +5,7 @@
   import { go } from '../../lib/navigation.svelte';
   import Dialog from '../common/Dialog.svelte';
   import Note from '../common/Note.svelte';
+  import ConfirmName from './ConfirmName.svelte';
   import { Doing } from './doing.svelte';
   import Outcome from './Outcome.svelte';
 
@@ -36,9 +37,6 @@
     This deletes {plural(partitions, 'partition')} with {bytes(sizeBytes)} of records, and the offsets that groups have committed
     for them. It cannot be undone.
   </Note>
-  <label>
-    Type the topic’s name to confirm
-    <input bind:value={confirm} autocomplete="off" autocapitalize="off" spellcheck="false" />
-  </label>
+  <ConfirmName noun="topic" bind:value={confirm} />
   {#snippet result()}<Outcome {doing} />{/snippet}
 </Dialog>

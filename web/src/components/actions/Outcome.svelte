@@ -3,7 +3,7 @@
   import Note from '../common/Note.svelte';
   import type { Doing } from './doing.svelte';
 
-  const { doing }: { doing: Pick<Doing, 'done' | 'error'> } = $props();
+  const { doing }: { doing: Pick<Doing<{ says: string }>, 'done' | 'error'> } = $props();
 </script>
 
 {#if doing.error !== null}
