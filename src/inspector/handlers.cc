@@ -13,6 +13,7 @@
 #include "inspector/cluster/cluster_view.h"
 #include "inspector/cluster/integrity_view.h"
 #include "inspector/cluster/replication_view.h"
+#include "inspector/demos/playground.h"
 #include "inspector/group_view.h"
 #include "inspector/paging.h"
 #include "inspector/settings/acl_view.h"
@@ -413,5 +414,9 @@ Result<api::SettingsPreview> SourceHandlers::preview_settings(const api::Preview
 Result<api::DemoList> SourceHandlers::demos(const api::DemosQuery&) { return demos_.list(); }
 
 Result<api::Demo> SourceHandlers::demo(const api::DemoQuery& query) { return demos_.run(query.name); }
+
+Result<api::Playground> SourceHandlers::playground(const api::PlaygroundQuery& query) {
+  return replay_playground(query);
+}
 
 }  // namespace cordwood::inspector

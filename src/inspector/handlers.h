@@ -80,6 +80,7 @@ class SourceHandlers final : public api::Handlers {
   Result<api::SettingsPreview> preview_settings(const api::PreviewSettingsQuery& query, const api::SettingChanges& body) override;
   Result<api::DemoList> demos(const api::DemosQuery& query) override;
   Result<api::Demo> demo(const api::DemoQuery& query) override;
+  Result<api::Playground> playground(const api::PlaygroundQuery& query) override;
 
  private:
   Result<PartitionAt> find(const std::string& topic, std::int64_t partition);

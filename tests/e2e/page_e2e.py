@@ -33,7 +33,7 @@ WEB = os.path.join(harness.ROOT, "web")
 GOLDEN = os.path.join(harness.ROOT, "tests/golden/kafka-4.4.0")
 # What each script looks at. The demos are the same everywhere.
 ON_BROKER = ["shell", "partition", "live", "actions"]
-ON_EMPTY = ["admin", "search", "demos"]
+ON_EMPTY = ["admin", "search", "demos", "playground"]
 ON_HOSTILE = ["hostile"]
 ON_GROWING = ["live"]
 ON_GOLDEN = ["partition", "search", "shell"] if harness.LONG else ["partition", "search"]

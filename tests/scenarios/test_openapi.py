@@ -137,6 +137,7 @@ def use_broker(start_broker, cordwood):
         api.call(name)
     for demo in api.call("demos")["rows"]:
         api.call("demo", name=demo["name"])
+    api.call("playground", steps="append count=2 batch=2 codec=lz4\nlookup offset=1", segment_bytes="500")
     api.call("delete_topic", {"confirm": "orders"}, topic="orders")
     return api
 

@@ -1,6 +1,7 @@
 // Plays every guided demo to its end and checks what its last step shows: node e2e/demos.mjs BASE
 // The demos are the same on a broker and on `cordwood inspect` of any directory: the engine runs them in memory.
 import { kIsLong, script, settle, visit } from './browser.mjs';
+import { unreadable } from './readable.mjs';
 
 const { base, ask, run, look, quick, expect, soon, end } = await script('demos');
 
@@ -151,36 +152,6 @@ await run('a demo that is not there', { allowed: [404] }, async (page) => {
   await look(page, 'a demo that is not there');
 });
 
-/** Runs in the page. Lists everything in the current step that a reader on a phone would have to scroll to or guess. */
-function unreadable() {
-  const found = [];
-  const width = document.documentElement.clientWidth;
-  if (document.documentElement.scrollWidth > width) found.push('the page scrolls sideways');
-  for (const element of document.querySelectorAll('main *')) {
-    const canScroll = ['auto', 'scroll'].includes(getComputedStyle(element).overflowX);
-    if (canScroll && element.scrollWidth > element.clientWidth) found.push(`.${element.className} scrolls sideways`);
-  }
-  const overlap = (a, b) =>
-    Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
-    Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 3;
-  for (const svg of document.querySelectorAll('main .stage svg:not([aria-hidden])')) {
-    const frame = svg.getBoundingClientRect();
-    if (frame.left < 0 || frame.right > width) found.push('a drawing is wider than the screen');
-    const isOutside = (box) => box.left < frame.left - 1 || box.right > frame.right + 1;
-    for (const shape of svg.querySelectorAll('rect[data-from]'))
-      if (isOutside(shape.getBoundingClientRect())) found.push(`a segment is cut off: ${shape.dataset.from}`);
-    const labels = [...svg.querySelectorAll('text')].map((node) => ({ node, box: node.getBoundingClientRect() }));
-    for (const [i, { node, box }] of labels.entries()) {
-      const name = `"${node.textContent}"`;
-      if (isOutside(box) || node.textContent.includes('…')) found.push(`${name} is cut off`);
-      if (parseFloat(getComputedStyle(node).fontSize) * node.getScreenCTM().a < 11) found.push(`${name} is too small`);
-      for (const other of labels.slice(i + 1))
-        if (overlap(box, other.box)) found.push(`${name} overlaps "${other.node.textContent}"`);
-    }
-  }
-  return found;
-}
-
 // Every step of every demo, on the narrowest common phone.
 await run('phone', { size: { width: 360, height: 780 } }, async (page) => {
   await page.emulateMedia({ reducedMotion: 'reduce' }); // new records slide in, which would move their labels
@@ -200,10 +171,15 @@ await run('phone', { size: { width: 360, height: 780 } }, async (page) => {
       const found = await page.evaluate(unreadable);
       expect(`${what} is readable`, found.length === 0, found.join('; '));
       const labelled = await page.locator('.log text.number').allTextContents();
+      const positions = (await page.locator('.log text.position').allTextContents()).map(spaces);
       const missing = step.logs
         .flatMap((log) => log.segments.flatMap((segment) => segment.batches.flatMap((batch) => batch.records)))
-        .filter((record) => !labelled.includes(record.offset));
-      expect(`${what} shows the offset of every record`, missing.length === 0, missing.map((one) => one.offset).join());
+        .filter((record) => !labelled.includes(record.offset) || !positions.includes(String(record.position)));
+      expect(
+        `${what} shows the offset and position of every record`,
+        missing.length === 0,
+        missing.map((one) => one.offset).join(),
+      );
     }
     await look(page, `phone, ${row.name}`);
   }

@@ -68,6 +68,8 @@ async function views() {
   const demos = (await ask('/api/v1/demos'))?.rows ?? [];
   if (demos.length > 0) all.push(['demos', '/demos']);
   for (const demo of demos) all.push([`demo-${demo.name}`, `/demos/${named(demo.name)}?step=${demo.steps}`]);
+  const steps = 'append count=12 size=200\nappend count=4 batch=4 size=120\nlookup offset=10';
+  all.push(['playground', `/playground?${new URLSearchParams({ steps })}`]);
   if (about.in_cluster) all.push(['cluster', '/cluster']);
   all.push(['storage', '/storage'], ['about', '/about']);
   return all.filter(([name]) => only === undefined || name === only);

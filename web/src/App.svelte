@@ -25,6 +25,7 @@
   import Cluster from './views/cluster/Cluster.svelte';
   import Demo from './views/demos/Demo.svelte';
   import Demos from './views/demos/Demos.svelte';
+  import Playground from './views/demos/Playground.svelte';
   import Partition from './views/partition/Partition.svelte';
   import Acls from './views/settings/Acls.svelte';
   import BrokerSettings from './views/settings/BrokerSettings.svelte';
@@ -74,6 +75,8 @@
         return 'Demos';
       case 'demo':
         return `Demo ${at.name}`;
+      case 'playground':
+        return 'Playground';
       case 'cluster':
         return 'Cluster';
       case 'storage':
@@ -157,6 +160,8 @@
     {#key route.name}
       <Demo name={route.name} query={route.query} />
     {/key}
+  {:else if route.view === 'playground'}
+    <Playground query={route.query} />
   {:else if route.view === 'cluster'}
     <Cluster />
   {:else if route.view === 'storage'}

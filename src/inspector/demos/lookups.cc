@@ -1,4 +1,6 @@
 // How an offset or a time is found: the steps are those that the search tells of itself.
+#include "inspector/demos/lookups.h"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -44,31 +46,6 @@ const storage::LookupStep* last_of(const Steps& steps, storage::LookupStepKind k
   return last == steps.rend() ? nullptr : &*last;
 }
 
-struct OffsetSearch {
-  Steps as_taken;  // by a fetch of this log
-  Steps by_index;  // with the search inside the segment as in one that is longer than 8 KiB
-  storage::BatchInfo batch;
-};
-
-// Errors: invalid when the two ways do not end at the same batch, which would be a bug.
-Result<OffsetSearch> search_offset(const storage::PartitionLog& log, Offset target) {
-  OffsetSearch search;
-  storage::LookupTrace fetch;
-  const storage::ReadResult read = TRY(log.read({target, kFetch, true, storage::ReadLimit::log_end}, &fetch));
-  search.as_taken = fetch.steps();
-  const storage::CleaningView view = log.view_for_cleaning();
-  const std::size_t at = storage::floor_segment(*view.segments, target);
-  storage::LookupTrace within;
-  const std::optional<storage::BatchInfo> found = TRY((*view.segments)[at]->find_batch(target, kAsInALargeSegment, &within));
-  if (!found || found->position != read.range.position)
-    return Error{Errc::invalid, "the index lookup and the scan found different batches"};
-  search.batch = *found;
-  search.by_index = up_to(search.as_taken, storage::LookupStepKind::segment);
-  search.by_index.insert(search.by_index.end(), within.steps().begin(), within.steps().end());
-  search.by_index.push_back(search.as_taken.back());
-  return search;
-}
-
 struct TimeSearch {
   Steps steps;
   std::optional<storage::FoundRecord> found;
@@ -83,6 +60,25 @@ Result<TimeSearch> search_time(const storage::PartitionLog& log, TimestampMs tar
 }
 
 }  // namespace
+
+Result<OffsetSearch> search_offset(const storage::PartitionLog& log, Offset target) {
+  OffsetSearch search;
+  storage::LookupTrace fetch;
+  const storage::ReadResult read = TRY(log.read({target, kFetch, true, storage::ReadLimit::log_end}, &fetch));
+  search.as_taken = fetch.steps();
+  const storage::CleaningView view = log.view_for_cleaning();
+  const std::size_t at = storage::floor_segment(*view.segments, target);
+  storage::LookupTrace within;
+  const FilePosition end = std::max(kAsInALargeSegment, FilePosition{log.segments()[at].size.value});
+  const std::optional<storage::BatchInfo> found = TRY((*view.segments)[at]->find_batch(target, end, &within));
+  if (!found || found->position != read.range.position)
+    return Error{Errc::invalid, "the index lookup and the scan found different batches"};
+  search.batch = *found;
+  search.by_index = up_to(search.as_taken, storage::LookupStepKind::segment);
+  search.by_index.insert(search.by_index.end(), within.steps().begin(), within.steps().end());
+  search.by_index.push_back(search.as_taken.back());
+  return search;
+}
 
 Result<api::Demo> find_an_offset() {
   Stage stage("find_an_offset", "Find an offset", "How does the broker find an offset without reading the whole log?");

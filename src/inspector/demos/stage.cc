@@ -36,16 +36,16 @@ ByteVector build_batch(const BatchToAppend& wanted, TimestampMs timestamp, std::
     options.transactional = wanted.transactional;
   }
   record::BatchBuilder builder(options);
-  const std::string dots(filler.value_or(0), '.');
-  const std::array<record::HeaderToWrite, 1> headers{{{"filler", as_bytes(dots)}}};
   for (std::size_t i = 0; i < wanted.records.size(); ++i) {
     const RecordToAppend& record = wanted.records[i];
-    const bool is_padded = filler && i + 1 == wanted.records.size();
+    // The shares differ by at most one byte, and add up to `filler`.
+    const std::string dots((filler.value_or(0) + i) / wanted.records.size(), '.');
+    const std::array<record::HeaderToWrite, 1> headers{{{"filler", as_bytes(dots)}}};
     const auto view = [](const std::optional<std::string>& text) {
       return text ? std::optional<BytesView>(as_bytes(*text)) : std::nullopt;
     };
     builder.add(timestamp, view(record.key), view(record.value),
-                is_padded ? std::span<const record::HeaderToWrite>(headers) : std::span<const record::HeaderToWrite>());
+                filler ? std::span<const record::HeaderToWrite>(headers) : std::span<const record::HeaderToWrite>());
   }
   return builder.build();
 }
@@ -80,6 +80,17 @@ bool starts_with_intact_batch(BytesView bytes) {
   return view && view->crc_is_valid();
 }
 
+// Sets the position and size of each record of an uncompressed batch, whose structure has been checked already.
+void locate_records(BytesView payload, api::DemoBatch& batch) {
+  ByteReader reader(payload);
+  for (api::DemoRecord& record : batch.records) {
+    const std::size_t start = reader.position();
+    reader.bytes(reader.varint());
+    record.position = batch.position + batch.header_bytes + static_cast<std::int64_t>(start);
+    record.size_bytes = static_cast<std::int64_t>(reader.position() - start);
+  }
+}
+
 // Whole batches from the start on; the first that is none ends it. A wrong checksum is a torn tail unless an intact batch follows.
 Result<BatchesOfFile> read_batches(BytesView bytes, Offset base, const std::vector<storage::AbortedEntry>& aborted) {
   BatchesOfFile found;
@@ -96,6 +107,7 @@ Result<BatchesOfFile> read_batches(BytesView bytes, Offset base, const std::vect
     batch.corrupt = is_corrupt;
     batch.position = static_cast<std::int64_t>(at);
     batch.size_bytes = header.total_size().value;
+    batch.header_bytes = static_cast<std::int64_t>(record::kHeaderSize);
     batch.base = header.base_offset.value;
     batch.last = header.last_offset().value;
     batch.codec = record::to_string(record::codec_from_bits(header.codec_bits()).value_or(record::Codec::none));
@@ -119,6 +131,7 @@ Result<BatchesOfFile> read_batches(BytesView bytes, Offset base, const std::vect
       row.aborted = is_aborted;
       return record::Walk::go_on;
     }));
+    if (record::codec_from_bits(header.codec_bits()) == record::Codec::none) locate_records(view->payload(), batch);
     found.next = header.next_offset();
     at += static_cast<std::size_t>(header.total_size().value);
   }

@@ -44,7 +44,7 @@ struct RecordToAppend {
 
 struct BatchToAppend {
   std::vector<RecordToAppend> records;
-  // The batch is exactly so long, by a header "filler" of its last record; that must be possible (checked).
+  // The batch is exactly so long, by a header "filler" in each record; that must be possible (checked).
   std::optional<std::size_t> size;
   std::optional<std::int64_t> producer_id;
   std::int32_t sequence = 0;

@@ -13,6 +13,7 @@
     group: 'groups',
     transaction: 'transactions',
     demo: 'demos',
+    playground: 'demos',
     acls: 'settings',
   };
   const section = $derived(parents[route.view] ?? route.view);

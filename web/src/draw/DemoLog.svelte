@@ -1,21 +1,13 @@
 <script lang="ts">
-  // A small log with every record: segments as bars, batches as cells, index entries above, offsets that have a name below.
-  import type { DemoBatch, DemoGroup, DemoLog, DemoRecord, Lookup, SegmentVerdict } from '../lib/api';
-  import { exactBytes, offset, offsets, time } from '../lib/format';
+  // A small log with every byte: batch headers and records as cells, index entries above, and positions and named
+  // offsets below.
+  import type { DemoGroup, DemoLog, Lookup, SegmentVerdict } from '../lib/api';
+  import { exactBytes, offset, offsets } from '../lib/format';
   import { grammar, type Kind } from '../lib/grammar';
-  import {
-    batchKey,
-    kLabelLetter,
-    kLabelPadding,
-    layoutLog,
-    placeOf,
-    recordLabels,
-    segmentKey,
-    type Change,
-    type DrawnSource,
-  } from './demo';
+  import { batchKey, layoutLog, placeOf, segmentKey, type Change, type DrawnSource } from './demo';
+  import DemoCell from './DemoCell.svelte';
   import Patterns from './Patterns.svelte';
-  import { joinNames, rowAt, wrapLog, type LogRow, type SegmentPart } from './rows';
+  import { joinNames, positionLabels, rowAt, wrapLog, type LogRow, type SegmentPart } from './rows';
   import { layoutLabels, textWidth } from './strip';
 
   interface Props {
@@ -34,7 +26,8 @@
 
   const kHead = 18; // base offsets
   const kIndex = 22;
-  const kCell = 72;
+  const kCell = 75;
+  const kPositions = 28; // two lines of byte positions
   const kRow = 17;
   const kLetter = 7.2;
   const top = kHead + kIndex;
@@ -48,18 +41,8 @@
     const base = offset(part.segment.base);
     const note = part.continued ? ', continued' : state === 'closed' ? '' : `, ${grammar[state].label}`;
     const fits = (title: string): boolean => textWidth(title, kLetter) <= width;
-    return [`segment ${base}${note}`, `${base}${note}`].find(fits) ?? base;
-  }
-
-  function describeRecord(record: DemoRecord, batch: DemoBatch, base: string): string {
-    const kind = record.kind === 'data' ? 'record' : record.kind;
-    const codec = batch.codec === 'none' ? '' : `, ${batch.codec}`;
-    return [
-      `Offset ${record.offset}: ${kind}${record.aborted ? ' in an aborted transaction' : ''}, ${time(record.timestamp_ms)}.`,
-      `Key ${record.key ?? 'null'}, value ${record.value ?? 'null'}.`,
-      `Batch at byte ${batch.position} of ${base}.log: ${exactBytes(batch.size_bytes)}${codec}.`,
-      ...(batch.corrupt ? ['Its checksum does not match its bytes.'] : []),
-    ].join('\n');
+    const size = part.continued ? '' : ` (${exactBytes(part.segment.size_bytes)})`;
+    return [`segment ${base}${note}${size}`, `segment ${base}${note}`, `${base}${note}`].find(fits) ?? base;
   }
 
   const points = $derived.by(() => {
@@ -100,7 +83,8 @@
     }
     return joined;
   });
-  const foot = top + kCell;
+  const bottom = top + kCell;
+  const foot = bottom + kPositions;
   const inner = $derived(pixels + 10);
   const rows = $derived.by(() => {
     const wrapped = wrapLog(drawn, pixels);
@@ -124,7 +108,9 @@
       }));
       const rowTop = y;
       y += Math.max(foot + 6, ...labels.map((one) => one.y + kRow)) + 6;
-      return { ...row, labels, top: rowTop, bottom: y };
+      const recordPositions = positionLabels(row, pixels, (cell) => cell.kind !== 'header');
+      const batchPositions = positionLabels(row, pixels, (cell) => cell.kind === 'header');
+      return { ...row, labels, recordPositions, batchPositions, top: rowTop, bottom: y };
     });
   });
   const height = $derived(rows.at(-1)?.bottom ?? 0);
@@ -166,7 +152,7 @@
               {@const fresh = !one.gone && change.newBatches.has(key)}
               {@const changed = !one.gone && change.changedBatches.has(key)}
               <g class:fresh opacity={state === 'deleted' ? 0.45 : 1}>
-                {#if log.replica !== null}
+                {#if log.replica !== null && batch.cells[0]?.kind === 'header'}
                   <text
                     x={batch.x + 2}
                     y={top - 7}
@@ -175,79 +161,9 @@
                     >epoch {batch.batch.leader_epoch}</text
                   >
                 {/if}
-                {#if batch.records.length === 0}
-                  <rect
-                    x={batch.x + 0.5}
-                    y={top + 0.5}
-                    width={Math.max(batch.width - 1.5, 1)}
-                    height={kCell - 1}
-                    fill="none"
-                    stroke="var(--{state})"
-                    stroke-dasharray="3 2"
-                    data-from="An empty batch for offsets {batch.batch.base} to {batch.batch
-                      .last}. Compaction keeps its header so that no offset is reused."
-                  />
-                {/if}
-                {#each batch.records as cell (cell.record.offset)}
-                  {@const record = cell.record}
-                  {@const room = Math.floor((cell.width - kLabelPadding) / kLabelLetter)}
-                  {@const look = batch.batch.corrupt
-                    ? 'damaged'
-                    : record.kind === 'tombstone'
-                      ? 'tombstone'
-                      : record.kind !== 'data'
-                        ? 'control'
-                        : record.aborted
-                          ? 'aborted'
-                          : state}
-                  <g data-from={describeRecord(record, batch.batch, segment.base)}>
-                    <rect x={cell.x} y={top} width={Math.max(cell.width - 1, 1)} height={kCell} fill="var(--{look})" />
-                    {#if look !== 'active' && look !== 'closed' && look !== 'deleted'}<rect
-                        x={cell.x}
-                        y={top}
-                        width={Math.max(cell.width - 1, 1)}
-                        height={kCell}
-                        fill="url(#{id}-{look})"
-                        opacity="0.55"
-                      />{/if}
-                    {#if cell.width >= textWidth(offset(record.offset), 7.2) + 7}
-                      <rect
-                        x={cell.x + 2}
-                        y={top + 4}
-                        width={Math.min(cell.width - 5, textWidth(offset(record.offset), 7.2) + 6)}
-                        height="15"
-                        fill="var(--ground)"
-                      />
-                      <text x={cell.x + 5} y={top + 16} class="number">{offset(record.offset)}</text>
-                    {/if}
-                    {#if room >= 3}
-                      {@const lines = recordLabels(record)}
-                      {#each lines as text, i (i)}
-                        {#if text !== ''}
-                          {@const short = text.length > room ? `${text.slice(0, Math.max(1, room - 1))}…` : text}
-                          <rect
-                            x={cell.x + 1}
-                            y={top + 23 + i * 18}
-                            width={Math.min(cell.width - 3, short.length * kLabelLetter + 3)}
-                            height="15"
-                            fill="var(--ground)"
-                            opacity="0.88"
-                          />
-                          <text x={cell.x + 2} y={top + 34 + i * 18} class="content">{short}</text>
-                        {/if}
-                      {/each}
-                    {/if}
-                  </g>
+                {#each batch.cells as cell (cell.position)}
+                  <DemoCell {cell} batch={batch.batch} segment={state} {top} height={kCell} patterns={id} />
                 {/each}
-                {#if batch.records.length > 1}<rect
-                    x={batch.x + 0.5}
-                    y={top + 0.5}
-                    width={batch.width - 2}
-                    height={kCell - 1}
-                    fill="none"
-                    stroke="var(--ink)"
-                    stroke-width="1"
-                  />{/if}
                 {#if fresh || changed}
                   <rect
                     x={batch.x + 0.5}
@@ -259,7 +175,9 @@
                     stroke-width="2"
                     stroke-dasharray={changed ? '5 3' : undefined}
                   />
-                  <text x={batch.x + batch.width - 11} y={top + kCell - 4} class="sign">{changed ? '~' : '+'}</text>
+                  {#if batch.width >= 30}<text x={batch.x + batch.width - 14} y={top + 15} class="sign"
+                      >{changed ? '~' : '+'}</text
+                    >{/if}
                 {/if}
               </g>
             {/each}
@@ -286,7 +204,7 @@
             {/if}
             {#if !one.gone}
               {#each segment.offset_index as entry, i (i)}
-                {#if entry.position !== null && one.batches.some((each) => each.batch.position === entry.position)}
+                {#if entry.position !== null && one.batches.some((each) => each.cells[0]?.position === entry.position)}
                   {@const x = one.origin + entry.position * scale}
                   <g data-from="{segment.base}.index, entry {i}: offset {entry.offset} at byte {entry.position}.">
                     <path d="M{x + 1} {top - 4}l-4 -7h8z" fill="var(--link)" />
@@ -296,6 +214,14 @@
               {/each}
             {/if}
           </g>
+        {/each}
+        {#each row.recordPositions as { x, text } (x)}
+          <path d="M{x} {bottom}v14" class="tick" />
+          <text x={x + 2} y={bottom + 15} class="position">{text}</text>
+        {/each}
+        {#each row.batchPositions as { x, text } (x)}
+          <path d="M{x} {bottom}v{kPositions}" class="tick" />
+          <text x={x + 2} y={foot} class="entry">{text}</text>
         {/each}
         {#if lookup !== null && lookup.segment !== null && lookup.position !== null}
           {@const hit = row.segments.find((one) => one.segment.base === lookup.segment)}
@@ -354,11 +280,12 @@
     text-decoration: line-through;
     fill: var(--deleted-ink);
   }
-  .number {
+  .position {
+    font-size: 11px;
     font-weight: 600;
   }
-  .content {
-    font: 11px var(--mono);
+  .tick {
+    stroke: var(--line-strong);
   }
   .entry {
     font-size: 11px;

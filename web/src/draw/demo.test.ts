@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { answerDemos } from '../../fixtures/demos';
 import type { Demo, DemoLog } from '../lib/api';
 import { changesOf, layoutLog, placeOf, readingMs, scaleFor, sourceOf } from './demo';
+import { cellsOf } from './demoCells';
 
 const demo = (name: string): Demo => answerDemos(`/api/v1/demos/${name}`) as Demo;
 const roll = demo('append_and_roll').steps;
@@ -17,16 +18,30 @@ describe('layout', () => {
   const source = sourceOf(logOf(5), null);
   const drawn = layoutLog(source, scaleFor([source], 1200));
   it('fills the width, to scale by bytes', () => {
-    expect(drawn.width).toBeCloseTo(1200, 3);
-    const first = at(at(drawn.segments, 0).batches, 0);
-    const second = at(at(drawn.segments, 0).batches, 1);
+    const wide = layoutLog(source, scaleFor([source], 2400));
+    expect(wide.width).toBeCloseTo(2400, 3);
+    const first = at(at(wide.segments, 0).batches, 0);
+    const second = at(at(wide.segments, 0).batches, 1);
     expect(second.width / first.width).toBeCloseTo(500 / 400, 6);
   });
-  it('keeps records wide enough on a phone', () => {
-    const narrow = layoutLog(source, scaleFor([source], 360));
-    for (const segment of narrow.segments)
-      for (const batch of segment.batches)
-        for (const one of batch.records) expect(one.width).toBeGreaterThanOrEqual(29.9);
+  it('draws the header and the record of a batch by their sizes', () => {
+    const { cells } = at(at(layoutLog(source, 2).segments, 0).batches, 1);
+    expect(cells).toMatchObject([
+      { kind: 'header', position: 400, x: 800, width: 122 },
+      { kind: 'record', position: 461, x: 922, width: 878 },
+    ]);
+  });
+  it('draws compressed records as one cell', () => {
+    const batch = at(at(logOf(5).segments, 0).batches, 1);
+    const record = { ...at(batch.records, 0), position: null, size_bytes: null };
+    expect(cellsOf({ ...batch, codec: 'zstd', records: [record, record] })).toEqual([
+      { kind: 'header', position: 400, bytes: 61 },
+      { kind: 'compressed', position: 461, bytes: 439 },
+    ]);
+  });
+  it.each([326, 1000])('keeps records wide enough for their labels in %i pixels', (pixels) => {
+    for (const segment of layoutLog(source, scaleFor([source], pixels)).segments)
+      for (const batch of segment.batches) expect(at(batch.cells, 1).width).toBeGreaterThanOrEqual(50);
   });
   it('places offsets', () => {
     expect(placeOf(drawn, '0')).toBe(0);

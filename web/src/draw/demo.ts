@@ -1,18 +1,15 @@
 // Demos as drawings: where the records of small logs lie, and what a step has changed.
 
 import type { DemoBatch, DemoGroup, DemoLog, DemoRecord, DemoSegment, DemoStep } from '../lib/api';
+import { cellsOf, readableWidth, type Cell } from './demoCells';
 import { compareOffsets, toBig } from './offsets';
 
-export interface DrawnRecord {
-  record: DemoRecord;
-  x: number;
-  width: number;
-}
+export type DrawnCell = Cell & { x: number; width: number };
 export interface DrawnBatch {
   batch: DemoBatch;
   x: number;
   width: number;
-  records: DrawnRecord[];
+  cells: DrawnCell[];
 }
 export interface DrawnSegment {
   segment: DemoSegment;
@@ -33,40 +30,30 @@ export const between = 10; // pixels between two segments
 const kLeastSegment = 46;
 const kWrapBelow = 700; // pixels
 const kMaxFillScale = 1.3; // pixels per byte
-const kMaxLabelScale = 1.7;
-
-/** The width of one character of a record's label, and the padding around the label, in pixels. */
-export const kLabelLetter = 6.6;
-export const kLabelPadding = 5;
 
 const tornOf = (segment: DemoSegment): number => segment.torn_bytes;
 
-/** The lines of text in a record's cell, below its offset. */
-export function recordLabels(record: DemoRecord): string[] {
-  if (record.kind === 'tombstone') return [record.key ?? '', 'null'];
-  return record.kind === 'data' ? [record.key ?? '', record.value ?? ''] : [record.kind, ''];
-}
-
-/** The scale for a log that wraps into rows: a segment fills a row, unless its records need more for their labels. */
-function wrappedScale(logs: readonly DrawnSource[], pixels: number): number {
-  let fitsSegments = kMaxFillScale;
-  let fitsBatches = kMaxLabelScale;
-  let fitsLabels = 0;
-  for (const { segment } of logs.flatMap((log) => log.segments)) {
-    fitsSegments = Math.min(fitsSegments, pixels / segment.size_bytes);
-    for (const batch of segment.batches) {
-      fitsBatches = Math.min(fitsBatches, pixels / batch.size_bytes);
-      const letters = Math.max(0, ...batch.records.flatMap(recordLabels).map((text) => text.length));
-      const width = Math.ceil(letters * kLabelLetter + kLabelPadding) * batch.records.length;
-      fitsLabels = Math.max(fitsLabels, width / batch.size_bytes);
-    }
-  }
-  return Math.min(Math.max(fitsSegments, fitsLabels), fitsBatches);
-}
-
-/** Pixels per byte. On a wide screen the longest log fills one row; on a narrow one, logs wrap (see rows.ts). */
+/**
+ * Pixels per byte. The scale is large enough to label every record, and logs wrap into rows as needed (see rows.ts).
+ * No cell may be wider than a row, though, so tiny records beside a huge one stay without labels.
+ */
 export function scaleFor(logs: readonly DrawnSource[], pixels: number): number {
-  if (pixels < kWrapBelow) return wrappedScale(logs, pixels);
+  const segments = logs.flatMap((log) => log.segments.map((one) => one.segment));
+  let scale =
+    pixels < kWrapBelow
+      ? Math.min(kMaxFillScale, ...segments.map((segment) => pixels / segment.size_bytes))
+      : singleRowScale(logs, pixels);
+  let largestCell = 1;
+  for (const batch of segments.flatMap((segment) => segment.batches))
+    for (const cell of cellsOf(batch)) {
+      largestCell = Math.max(largestCell, cell.bytes);
+      if (cell.kind !== 'header') scale = Math.max(scale, readableWidth(cell, batch) / cell.bytes);
+    }
+  return Math.min(scale, pixels / largestCell);
+}
+
+/** The scale at which the longest log fills one row. */
+function singleRowScale(logs: readonly DrawnSource[], pixels: number): number {
   let scale = 0;
   for (const log of logs) {
     const list = log.segments;
@@ -108,15 +95,12 @@ export function layoutLog(source: DrawnSource, scale: number): DrawnLog {
   const segments = source.segments.map(({ segment, gone }): DrawnSegment => {
     const first = x;
     const batches = segment.batches.map((batch): DrawnBatch => {
-      const at = first + batch.position * scale;
-      const width = batch.size_bytes * scale;
-      const each = width / Math.max(1, batch.records.length);
-      return {
-        batch,
-        x: at,
-        width,
-        records: batch.records.map((record, i) => ({ record, x: at + i * each, width: each })),
-      };
+      const cells = cellsOf(batch).map((cell) => ({
+        ...cell,
+        x: first + cell.position * scale,
+        width: cell.bytes * scale,
+      }));
+      return { batch, x: first + batch.position * scale, width: batch.size_bytes * scale, cells };
     });
     const torn = tornOf(segment);
     const width = Math.max(segment.size_bytes * scale, kLeastSegment);
@@ -133,14 +117,17 @@ export function layoutLog(source: DrawnSource, scale: number): DrawnLog {
   return { segments, width: Math.max(0, x - between) };
 }
 
-/** Where an offset lies: at the left edge of its record, or of the next one that is there. */
+/** The left edge of the first record at or after an offset, or of its batch if it is the first record there. */
 export function placeOf(log: DrawnLog, offset: string): number {
   const wanted = toBig(offset);
   let end = 0;
   for (const segment of log.segments) {
     if (wanted <= toBig(segment.segment.base)) return segment.x;
-    for (const batch of segment.batches)
-      for (const one of batch.records) if (toBig(one.record.offset) >= wanted) return one.x;
+    for (const { batch, x, cells } of segment.batches) {
+      const at = batch.records.findIndex((record) => toBig(record.offset) >= wanted);
+      // The first cell is the header, and compressed records share the second.
+      if (at >= 0) return at === 0 ? x : ((cells[at + 1] ?? cells[1])?.x ?? x);
+    }
     const last = segment.batches.at(-1);
     end = last === undefined ? segment.x : last.x + last.width;
     if (wanted <= toBig(segment.segment.next) && segment === log.segments.at(-1)) return end;

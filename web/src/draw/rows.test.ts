@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { answerDemos } from '../../fixtures/demos';
 import type { Demo } from '../lib/api';
 import { layoutLog, placeOf, scaleFor, sourceOf } from './demo';
-import { joinNames, rowAt, wrapLog, type LogRow } from './rows';
+import { joinNames, positionLabels, rowAt, wrapLog, type LogRow } from './rows';
 
 const log = (answerDemos('/api/v1/demos/append_and_roll') as Demo).steps[5]?.logs[0];
 if (log === undefined) throw new Error('the fixture has no sixth step');
@@ -13,7 +13,7 @@ const allOffsets = log.segments.flatMap((segment) => segment.batches.map((batch)
 
 describe('wrapLog', () => {
   it('keeps a log in one row on a wide screen', () => {
-    expect(wrapLog(layoutLog(source, scaleFor([source], 1000)), 1000)).toHaveLength(1);
+    expect(wrapLog(layoutLog(source, scaleFor([source], 2400)), 2400)).toHaveLength(1);
   });
 
   it.each([240, 326, 500, 699])('shows every batch once, in order, within %i pixels', (pixels) => {
@@ -35,6 +35,21 @@ describe('wrapLog', () => {
       [0, true, false],
     ]);
   });
+
+  it('splits a batch that is wider than a row between its cells', () => {
+    const [first, second] = wrapLog(layoutLog(source, 1), 350);
+    expect(first?.segments[0]?.batches).toMatchObject([{ width: 61, cells: [{ kind: 'header' }] }]);
+    expect(second?.segments[0]?.batches).toMatchObject([{ x: 61, width: 339, cells: [{ kind: 'record' }] }]);
+  });
+});
+
+it('leaves out positions that would cover each other', () => {
+  const positions = (scale: number): string[] =>
+    wrapLog(layoutLog(source, scale), 2000)
+      .flatMap((row) => positionLabels(row, 2000, (cell) => cell.kind === 'record'))
+      .map((label) => label.text);
+  expect(positions(0.2).slice(0, 4)).toEqual(['61', '461', '961', '1,311']);
+  expect(positions(0.03).slice(0, 2)).toEqual(['61', '961']);
 });
 
 it('joins names as far as they fit', () => {

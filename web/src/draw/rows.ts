@@ -1,6 +1,8 @@
 // Wraps a demo log into rows, so that it fits a narrow screen without scrolling sideways.
 
-import type { DrawnLog, DrawnSegment } from './demo';
+import { count } from '../lib/format';
+import type { DrawnBatch, DrawnCell, DrawnLog, DrawnSegment } from './demo';
+import { labelWidth } from './demoCells';
 
 /** A segment, or the part of it that is in one row. Coordinates are those of the unwrapped log. */
 export interface SegmentPart extends DrawnSegment {
@@ -21,11 +23,22 @@ export interface LogRow {
 // A log that was scaled to fill a row exactly must not wrap because of rounding.
 const kTolerance = 0.5;
 
-/** Splits a segment between batches into parts of at most `pixels`. A batch is never split. */
+/** The cells of a batch that start in the range from `from` up to `end`, if there are any. */
+function clipBatch(batch: DrawnBatch, from: number, end: number): DrawnBatch[] {
+  const cells = batch.cells.filter((cell) => cell.x >= from && cell.x < end);
+  const [first, last] = [cells[0], cells.at(-1)];
+  if (first === undefined || last === undefined) return [];
+  return [{ batch: batch.batch, x: first.x, width: last.x + last.width - first.x, cells }];
+}
+
+/** Splits a segment into parts of at most `pixels`. A batch is split, between cells, only if it is wider than that. */
 function splitSegment(segment: DrawnSegment, pixels: number): SegmentPart[] {
   const starts = [segment.x];
   let start = segment.x;
-  for (const { x, width } of [...segment.batches, ...(segment.torn === null ? [] : [segment.torn])]) {
+  const pieces = segment.batches.flatMap<{ x: number; width: number }>((batch) =>
+    batch.width > pixels ? batch.cells : [batch],
+  );
+  for (const { x, width } of [...pieces, ...(segment.torn === null ? [] : [segment.torn])]) {
     if (x > start && x + width - start > pixels + kTolerance) {
       start = x;
       starts.push(x);
@@ -38,7 +51,7 @@ function splitSegment(segment: DrawnSegment, pixels: number): SegmentPart[] {
       ...segment,
       x,
       width: end - x,
-      batches: segment.batches.filter((batch) => batch.x >= x && batch.x < end),
+      batches: segment.batches.flatMap((batch) => clipBatch(batch, x, end)),
       torn: continues ? null : segment.torn,
       origin: segment.x,
       continued: i > 0,
@@ -56,6 +69,25 @@ export function wrapLog(log: DrawnLog, pixels: number): LogRow[] {
     else rows.push({ from: part.x, segments: [part] });
   }
   return rows;
+}
+
+export interface PositionLabel {
+  /** The left edge of the cell. */
+  x: number;
+  text: string;
+}
+
+/** The byte positions of those cells of a row that are wanted. A label that would cover another or leave the row is left out. */
+export function positionLabels(row: LogRow, pixels: number, isWanted: (cell: DrawnCell) => boolean): PositionLabel[] {
+  const labels: PositionLabel[] = [];
+  let end = -Infinity;
+  for (const cell of row.segments.flatMap((part) => part.batches.flatMap((batch) => batch.cells)).filter(isWanted)) {
+    const text = count(cell.position);
+    if (cell.x < end || cell.x + labelWidth(text) > row.from + pixels + kTolerance) continue;
+    labels.push({ x: cell.x, text });
+    end = cell.x + labelWidth(text);
+  }
+  return labels;
 }
 
 /** The row that shows the coordinate `x` of the unwrapped log. */

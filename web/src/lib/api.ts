@@ -1983,6 +1983,10 @@ export interface DemoRecord {
   value: string | null;
   /** whether it belongs to an aborted transaction */
   aborted: boolean;
+  /** its position in the .log file; null in a compressed batch */
+  position: number | null;
+  /** its size in the .log file; null in a compressed batch */
+  size_bytes: number | null;
 }
 
 export interface DemoBatch {
@@ -2006,6 +2010,8 @@ export interface DemoBatch {
   leader_epoch: number;
   /** whether its checksum is wrong */
   corrupt: boolean;
+  /** the size of its header, which comes before the records */
+  header_bytes: number;
 }
 
 export interface DemoIndexEntry {
@@ -2121,6 +2127,21 @@ export interface Demo {
   settings: Setting[];
   /** the steps, in order */
   steps: DemoStep[];
+}
+
+export interface Playground {
+  /** the time at which the clock starts */
+  starts_ms: number;
+  /** every setting of the playground, with the value in effect */
+  settings: Setting[];
+  /** what each step did, in order */
+  history: string[];
+  /** the state before the last step; null without steps */
+  previous: DemoStep | null;
+  /** the state after the last step */
+  current: DemoStep;
+  /** up to 10 lines that the storage engine logged during the last step */
+  engine_log: string[];
 }
 
 /** Describes the broker or directory, and says whether actions are enabled. */
@@ -2604,6 +2625,31 @@ export interface DemoQuery {
 /** Runs a demo on an in-memory file system and returns all its steps. */
 export const demo = (query: DemoQuery, signal?: AbortSignal): Promise<Demo> =>
   get<Demo>(address('/api/v1/demos/{name}', ['name'], { ...query }), signal);
+
+export interface PlaygroundQuery {
+  /** up to 100 lines: `append [count=N] [batch=N] [every=MS] [codec=NAME] [size=N or text=REST]`, `wait ms=MS`, `lookup offset=N` or `lookup time=MS` */
+  steps?: string;
+  /** segment.bytes, which may be below 1 MiB here */
+  segment_bytes?: Long;
+  /** segment.ms */
+  segment_ms?: Long;
+  /** index.interval.bytes */
+  index_interval_bytes?: Long;
+  /** segment.index.bytes */
+  segment_index_bytes?: Long;
+  /** retention.ms */
+  retention_ms?: Long;
+  /** retention.bytes */
+  retention_bytes?: Long;
+  /** log.retention.check.interval.ms */
+  log_retention_check_interval_ms?: Long;
+  /** file.delete.delay.ms */
+  file_delete_delay_ms?: Long;
+}
+
+/** Replays steps on an empty in-memory log. It keeps no state, and touches no real data. */
+export const playground = (query: PlaygroundQuery = {}, signal?: AbortSignal): Promise<Playground> =>
+  get<Playground>(address('/api/v1/playground', [], { ...query }), signal);
 
 function address(path: string, places: string[], query: { [name: string]: unknown }): string {
   let filled = path;

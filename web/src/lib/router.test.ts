@@ -13,6 +13,7 @@ describe('addresses', () => {
       { view: 'partition', topic: 'flights', partition: 3, tab: 'segments', query: { tab: 'segments', base: '12' } },
     ],
     ['/groups/a%2Fb', '', { view: 'group', group: 'a/b', query: {} }],
+    ['/playground', '?steps=append', { view: 'playground', query: { steps: 'append' } }],
     ['/demos/append', '?step=3', { view: 'demo', name: 'append', query: { step: '3' } }],
     ['/transactions', '?search=a', { view: 'transactions', query: { search: 'a' } }],
     ['/about', '', { view: 'about', query: {} }],

@@ -12,6 +12,7 @@ export type Route =
   | { view: 'transaction'; id: string; query: Query }
   | { view: 'demos'; query: Query }
   | { view: 'demo'; name: string; query: Query }
+  | { view: 'playground'; query: Query }
   | { view: 'cluster'; query: Query }
   | { view: 'storage'; query: Query }
   | { view: 'settings'; query: Query }
@@ -52,6 +53,8 @@ export function parse(path: string, search: string): Route {
     case 'demos':
       if (third !== undefined) return unknown;
       return second === undefined ? { view: 'demos', query } : { view: 'demo', name: second, query };
+    case 'playground':
+      return second === undefined ? { view: 'playground', query } : unknown;
     case 'cluster':
       return second === undefined ? { view: 'cluster', query } : unknown;
     case 'storage':

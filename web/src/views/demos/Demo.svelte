@@ -3,17 +3,13 @@
   import { onMount, untrack } from 'svelte';
   import From from '../../components/common/From.svelte';
   import Problem from '../../components/common/Problem.svelte';
-  import Sentence from '../../components/common/Sentence.svelte';
-  import { changesOf, logName, readingMs, sameLog, scaleFor, sourceOf } from '../../draw/demo';
-  import DemoLog from '../../draw/DemoLog.svelte';
-  import Legend from '../../draw/Legend.svelte';
-  import LookupDrawing from '../../draw/LookupDrawing.svelte';
+  import { readingMs } from '../../draw/demo';
   import * as api from '../../lib/api';
-  import { exactBytes, offset, plural, settingMeans } from '../../lib/format';
-  import type { Kind } from '../../lib/grammar';
+  import { settingMeans } from '../../lib/format';
   import { loader } from '../../lib/loader.svelte';
   import { setQuery } from '../../lib/navigation.svelte';
   import type { Query } from '../../lib/router';
+  import StepView from './StepView.svelte';
 
   const { name, query }: { name: string; query: Query } = $props();
 
@@ -27,44 +23,11 @@
     ),
   );
   const step = $derived(demo?.steps[at] ?? null);
-  const before = $derived(at > 0 ? (demo?.steps[at - 1] ?? null) : null);
-  const change = $derived(step === null ? null : changesOf(before, step));
 
-  let pixels = $state(0);
   let playing = $state(false);
   let speed = $state(1);
   let timer: ReturnType<typeof setTimeout> | undefined;
   let current = $state<HTMLElement>();
-
-  // All steps are drawn to one scale, so that a log grows and does not shrink while it does.
-  const sources = $derived(
-    demo === null
-      ? []
-      : demo.steps.map((one, i) =>
-          one.logs.map((log) => sourceOf(log, i > 0 ? sameLog(demo.steps[i - 1]?.logs ?? [], log) : null)),
-        ),
-  );
-  const logPixels = $derived(Math.max(240, pixels - 10));
-  const scale = $derived(scaleFor(sources.flat(), logPixels));
-
-  const kinds = $derived.by(() => {
-    const found = new Set<Kind>();
-    for (const one of demo?.steps ?? [])
-      for (const log of one.logs)
-        for (const segment of log.segments) {
-          found.add(segment.state);
-          if (segment.torn_bytes > 0 || segment.batches.some((batch) => batch.corrupt)) found.add('damaged');
-          for (const batch of segment.batches)
-            for (const record of batch.records) {
-              if (record.kind === 'tombstone') found.add('tombstone');
-              else if (record.kind !== 'data') found.add('control');
-              if (record.aborted) found.add('aborted');
-            }
-        }
-    return (['active', 'closed', 'going', 'deleted', 'tombstone', 'control', 'aborted', 'damaged'] as const).filter(
-      (kind) => found.has(kind),
-    );
-  });
 
   function go(to: number): void {
     const next = Math.max(0, Math.min(total - 1, to));
@@ -113,22 +76,8 @@
     if (current !== undefined) current.scrollIntoView({ block: 'nearest', inline: 'nearest' });
   });
 
-  const logsOf = (one: api.DemoStep): { log: api.DemoLog; number: number }[] =>
-    one.logs.map((log, number) => ({ log, number }));
-  function noteOn(log: api.DemoLog): string {
-    if (!log.open) return ' (files on disk; the broker is down)';
-    return log.replica === null ? '' : ` (${log.replica.says})`;
-  }
   const clockText = $derived(
     step === null || demo === null ? '' : `${Math.round((step.clock_ms - demo.starts_ms) / 1000)} s`,
-  );
-  // Where the look-up of a step happened: the log that has its segment.
-  const lookedIn = $derived(
-    !step?.lookup
-      ? null
-      : (step.logs.find((log) => log.segments.some((one) => one.base === step.lookup?.segment)) ??
-          step.logs[0] ??
-          null),
   );
 </script>
 
@@ -141,7 +90,7 @@
     {#if demo !== null}<span class="quiet">{demo.question}</span>{/if}
   </div>
   {#if answer.error !== null}<Problem error={answer.error} stale={demo !== null} retry={() => answer.reload()} />{/if}
-  {#if demo !== null && step !== null && change !== null}
+  {#if demo !== null && step !== null}
     <div class="player" role="group" aria-label="Player">
       <button type="button" onclick={() => go(0)} disabled={at === 0} aria-keyshortcuts="Home">First</button>
       <button type="button" onclick={() => go(at - 1)} disabled={at === 0} aria-keyshortcuts="ArrowLeft">← Back</button>
@@ -183,79 +132,8 @@
           {/each}
         </ol>
       </nav>
-      <div class="stage" bind:clientWidth={pixels}>
-        <section class="section" aria-labelledby="step">
-          <div aria-live={playing ? 'off' : 'polite'} class="told">
-            <h2 id="step">{step.title}</h2>
-            <p class="mono does">{step.does}</p>
-            <Sentence text={step.says} />
-          </div>
-          {#each logsOf(step) as { log, number } (logName(log))}
-            {@const source = sources[at]?.[number]}
-            {#if source !== undefined}
-              <div class="log">
-                <h3>{logName(log)}{noteOn(log)}</h3>
-                <DemoLog
-                  {log}
-                  {source}
-                  {scale}
-                  pixels={logPixels}
-                  {change}
-                  groups={step.groups.filter((one) => one.topic === log.topic && one.partition === log.partition)}
-                  lookup={log === lookedIn ? step.lookup : null}
-                  label="Log of {logName(log)}: offsets {log.log_start} to {log.log_end}, {log.segments
-                    .length} segments"
-                />
-              </div>
-            {/if}
-          {/each}
-          <div class="under">
-            <Legend {kinds} />
-            <span class="quiet small"
-              >Each cell is a record: offset, key, value. + marks a new batch, ~ a rewritten batch, and ▼ an offset
-              index entry.</span
-            >
-          </div>
-          {#if change.lines.length > 0}
-            <p class="changes"><span class="quiet">Changes in this step:</span> {change.lines.join(' · ')}</p>
-          {/if}
-          {#each step.groups as group, i (i)}
-            <p class="group">
-              <b>{group.name}</b> on {group.topic}-{group.partition}: committed <From of="The group's committed offset."
-                >{offset(group.committed)}</From
-              >;
-              <span
-                class:bad={group.reads_next === null}
-                data-from={group.reads_next === null
-                  ? 'The consumer gets an exception.'
-                  : `The consumer reads next at offset ${offset(group.reads_next)}.`}>{group.says}</span
-              >
-            </p>
-          {/each}
-          {#if step.lookup !== null && lookedIn !== null}
-            <h3>The lookup</h3>
-            {#if step.lookup.says !== step.says}<Sentence text={step.lookup.says} />{/if}
-            <LookupDrawing
-              lookup={step.lookup}
-              segments={lookedIn.segments.map((one) => ({
-                ...one,
-                says: `${exactBytes(one.size_bytes)} in ${plural(one.batches.length, 'batch', 'batches')}.`,
-              }))}
-              entries={{
-                offset: lookedIn.segments.find((one) => one.base === step.lookup?.segment)?.offset_index.length ?? null,
-                time: lookedIn.segments.find((one) => one.base === step.lookup?.segment)?.time_index.length ?? null,
-              }}
-            />
-          {/if}
-          {#if step.facts.length > 0}
-            <dl class="facts">
-              {#each step.facts as fact, i (i)}<div>
-                  <dt>{fact.name}</dt>
-                  <dd><From of={fact.from}>{fact.value}</From></dd>
-                </div>{/each}
-            </dl>
-          {/if}
-        </section>
+      <div class="stage">
+        <StepView steps={demo.steps} {at} {playing} />
         {#if demo.settings.length > 0}
           <section class="section" aria-labelledby="settings">
             <h3 id="settings">Settings in this demo</h3>
@@ -335,34 +213,11 @@
     font-weight: 600;
   }
   .stage {
+    /* Space for most texts, so that the drawing stays in place from step to step. */
+    --told-height: 8.6em;
     min-width: 0;
     display: grid;
     gap: 18px;
-  }
-  .told {
-    /* Room for most texts, so that the drawing stays where it is from step to step. */
-    min-height: 8.6em;
-  }
-  .does {
-    color: var(--ink-2);
-    margin: 2px 0 4px;
-  }
-  .log {
-    display: grid;
-    gap: 2px;
-    min-width: 0;
-  }
-  .under {
-    display: flex;
-    flex-wrap: wrap;
-    gap: 2px 20px;
-  }
-  .changes {
-    min-height: 1.5em;
-    overflow-wrap: anywhere;
-  }
-  .bad {
-    color: var(--damaged-ink);
   }
   .settings .quiet {
     display: block;
@@ -404,8 +259,8 @@
     .steps .now {
       border-bottom-color: var(--link);
     }
-    .told {
-      min-height: 15em;
+    .stage {
+      --told-height: 15em;
     }
     .settings > div {
       grid-template-columns: minmax(0, 1fr);

@@ -19,6 +19,7 @@
   <Sentence
     text="These demos show how Kafka stores and replicates data, one step at a time. Each runs Cordwood's real code on an in-memory disk with a simulated clock, so your own data is not affected."
   />
+  <p>To choose the settings and steps yourself, open the <a href="/playground">playground</a>.</p>
   {#if answer.error !== null}<Problem
       error={answer.error}
       stale={answer.value !== null}
