@@ -14,10 +14,7 @@
 
   // Every step brings the same settings again, which must not undo what is being typed.
   const inEffect = $derived(JSON.stringify(Object.fromEntries(settings.map((one) => [one.name, one.value]))));
-  let typed = $state<Record<string, string>>({});
-  $effect(() => {
-    typed = JSON.parse(inEffect) as Record<string, string>;
-  });
+  let typed = $derived(JSON.parse(inEffect) as Record<string, string>);
 
   function submit(event: SubmitEvent): void {
     event.preventDefault();
@@ -35,7 +32,7 @@
         aria-label={name}
         aria-invalid={invalid === parameterOf(name)}
         data-from={says}
-        bind:value={typed[name]}
+        bind:value={() => typed[name] ?? '', (text) => (typed = { ...typed, [name]: text })}
       />
       <span class="quiet small">{settingMeans(name, digitsOf(typed[name] ?? '')) ?? ''}</span>
     </label>
