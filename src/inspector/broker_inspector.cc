@@ -7,6 +7,7 @@
 #include "broker/config.h"
 #include "inspector/actions.h"
 #include "inspector/rate_history.h"
+#include "inspector/reading/broker_links.h"
 #include "inspector/service.h"
 #include "inspector/sources/live_source.h"
 
@@ -18,10 +19,12 @@ bool is_loopback_listener(const broker::ListenerAddress& listener) { return node
 // A base class of BrokerInspector, so that it is constructed before the Service that refers to it.
 struct LiveParts {
   LiveParts(const node::ServiceContext& context, const Clock& clock, Random& random)
-      : view(context.view), source(view, clock, context.started, context.cluster),
+      : view(context.view), links(view, clock, context.client_route),
+        source(view, clock, context.started, context.cluster, &links),
         actions(view, context.maintenance, clock, random, context.client_route), rate_history(view, clock) {}
 
   broker::View view;
+  BrokerLinks links;
   LiveSource source;
   Actions actions;
   RateHistory rate_history;
@@ -42,7 +45,10 @@ class BrokerInspector final : private LiveParts, public Service {
 
   ~BrokerInspector() override { sampler_.stop(); }
 
-  void cancel_requests() override { actions.stop(); }
+  void cancel_requests() override {
+    actions.stop();
+    links.stop();
+  }
 
  private:
   void schedule_sample() {

@@ -12,10 +12,13 @@
 #include "inspector/actions/group_actions.h"
 #include "inspector/cluster/cluster_view.h"
 #include "inspector/cluster/integrity_view.h"
+#include "inspector/cluster/location_view.h"
 #include "inspector/cluster/replication_view.h"
 #include "inspector/demos/playground.h"
 #include "inspector/group_view.h"
 #include "inspector/paging.h"
+#include "inspector/reading/readers.h"
+#include "inspector/search/record_page.h"
 #include "inspector/settings/acl_view.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/share_progress.h"
@@ -31,6 +34,11 @@ namespace {
 constexpr std::size_t kMostRetentionsAsked = 500;
 
 Error refused() { return {Errc::unsupported, "this inspector is read-only"}; }
+
+Result<TopicPartition> partition_named(const std::string& topic, std::int64_t partition) {
+  if (partition < 0 || partition > INT32_MAX) return Error{Errc::invalid, "partition: must be 0 or more"};
+  return TopicPartition{topic, PartitionId{static_cast<std::int32_t>(partition)}};
+}
 
 // Those whose name contains the search, in order, as their places.
 template <class Item>
@@ -90,8 +98,8 @@ SourceHandlers::SourceHandlers(Source& source, Actions* actions, const Clock& cl
 SourceHandlers::~SourceHandlers() = default;
 
 Result<PartitionAt> SourceHandlers::find(const std::string& topic, std::int64_t partition) {
-  if (partition < 0 || partition > INT32_MAX) return Error{Errc::invalid, "partition: must be 0 or more"};
-  return source_.partition({topic, PartitionId{static_cast<std::int32_t>(partition)}});
+  const TopicPartition name = TRY(partition_named(topic, partition));
+  return source_.partition(name);
 }
 
 Result<api::About> SourceHandlers::about(const api::AboutQuery&) {
@@ -112,8 +120,13 @@ Result<api::Cluster> SourceHandlers::cluster(const api::ClusterQuery& query) {
 }
 
 Result<api::Replication> SourceHandlers::replication(const api::ReplicationQuery& query) {
-  if (query.partition < 0 || query.partition > INT32_MAX) return Error{Errc::invalid, "partition: must be 0 or more"};
-  return view_replication(source_, cluster_.peers, {query.topic, PartitionId{static_cast<std::int32_t>(query.partition)}}, clock_);
+  const TopicPartition name = TRY(partition_named(query.topic, query.partition));
+  return view_replication(source_, cluster_.peers, name, clock_);
+}
+
+Result<api::PartitionLocation> SourceHandlers::location(const api::LocationQuery& query) {
+  const TopicPartition name = TRY(partition_named(query.topic, query.partition));
+  return view_location(source_, cluster_.peers, name, clock_);
 }
 
 Result<api::Integrity> SourceHandlers::integrity(const api::IntegrityQuery& query) {
@@ -157,6 +170,7 @@ Result<api::TopicPage> SourceHandlers::topics(const api::TopicsQuery& query) {
     row.bytes_per_second = facts.bytes_per_second;
     row.problems = facts.problems;
     row.remote_partitions = facts.remote_partitions;
+    row.uncounted_partitions = facts.uncounted_partitions.value_or(facts.remote_partitions);
   }
   const std::size_t next = page.from + answer.rows.size();
   if (!answer.rows.empty() && next < found.size()) answer.next = static_cast<std::int64_t>(next);
@@ -194,8 +208,15 @@ Result<api::IndexPage> SourceHandlers::index(const api::IndexQuery& query) {
 }
 
 Result<api::RecordPage> SourceHandlers::records(const api::RecordsQuery& query) {
-  const PartitionAt at = TRY(find(query.topic, query.partition));
-  return view_records(at, query);
+  const TopicPartition name = TRY(partition_named(query.topic, query.partition));
+  TRY(check_records_query(query));
+  api::RecordPage page;
+  const auto read_page = [&](PartitionReader& reader) -> Result<void> {
+    page = TRY(view_records(reader, query, clock_));
+    return {};
+  };
+  TRY(read_partition(source_, name, clock_, read_page));
+  return page;
 }
 
 Result<api::Lookup> SourceHandlers::lookup(const api::LookupQuery& query) {

@@ -42,6 +42,7 @@ class SourceHandlers final : public api::Handlers {
   Result<api::About> about(const api::AboutQuery& query) override;
   Result<api::Cluster> cluster(const api::ClusterQuery& query) override;
   Result<api::Replication> replication(const api::ReplicationQuery& query) override;
+  Result<api::PartitionLocation> location(const api::LocationQuery& query) override;
   Result<api::Integrity> integrity(const api::IntegrityQuery& query) override;
   Result<api::Done> control_broker(const api::ControlBrokerQuery& query, const api::BrokerControl& body) override;
   Result<api::TopicPage> topics(const api::TopicsQuery& query) override;

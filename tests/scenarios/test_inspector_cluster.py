@@ -168,7 +168,7 @@ def test_partitions_groups_and_transactions_on_other_brokers(cluster, at, create
     assert at[3].metric(REPLICA_MANAGER + "offlinereplicacount") == 0
     assert "see broker 2" in at[1].call("topics/spread/partitions/1")[1]["error"]
     for scan in ("search", "follow"):
-        assert "see broker 2" in at[1].get(f"topics/spread/{scan}")["warnings"][0]
+        wait_until(lambda scan=scan: at[1].get(f"topics/spread/{scan}")["rows"], f"the record in a {scan}")
 
     reset = ["--group", "billing", "--topic", "spread", "--reset-offsets", "--to-earliest", "--execute"]
     cluster.tool("consumer-groups", *reset)

@@ -3,52 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <functional>
 #include <optional>
 #include <utility>
 #include <vector>
 
-#include "inspector/views/records_view.h"
+#include "inspector/views/partition_files.h"
 
 namespace cordwood::inspector {
 namespace {
-
-// Tells whether a batch's transaction is open or was aborted. Nothing is read until a transactional batch matches.
-class TransactionMarks {
- public:
-  TransactionMarks(Source& source, const PartitionAt& at, Offset end) : source_(source), at_(at), end_(end) {}
-
-  // Batches must be passed in offset order.
-  Result<void> mark(const record::BatchHeader& header, api::Match& match) {
-    if (!header.is_transactional()) return {};
-    if (!loaded_end_ || header.base_offset >= *loaded_end_) TRY(load(header.base_offset));
-    match.record.aborted = aborted_.covers(header);
-    match.in_open_transaction =
-        !match.record.aborted && std::ranges::any_of(open_, [&](const broker::OpenTransaction& open) {
-          return open.producer_id.value == header.producer_id && open.first_offset <= header.base_offset;
-        });
-    return {};
-  }
-
- private:
-  // AbortedTransactions holds a bounded number of transactions, so it is loaded for a window of offsets at a time.
-  static constexpr std::int64_t kWindowOffsets = 50'000;
-
-  Result<void> load(Offset from) {
-    // The open transactions come first. One that ends in between is then found in the transaction index.
-    if (const auto log = at_.log ? at_.log : source_.log(at_.partition)) open_ = broker::open_transactions_in(*log);
-    loaded_end_ = Offset{from.value + std::clamp<std::int64_t>((end_ - from).value, 0, kWindowOffsets)};
-    const ExtentAt extent = TRY(extent_of(at_));
-    aborted_ = AbortedTransactions::around(at_, extent, std::max(from, extent.log_start), *loaded_end_);
-    return {};
-  }
-
-  Source& source_;
-  const PartitionAt& at_;
-  const Offset end_;
-  std::optional<Offset> loaded_end_;
-  std::vector<broker::OpenTransaction> open_;
-  AbortedTransactions aborted_;
-};
 
 // Moves `at` back to the start of a UTF-8 character, so that an excerpt of text is still text.
 std::size_t character_start(BytesView bytes, std::size_t at) {
@@ -92,52 +57,137 @@ ByteCount response_bytes_of(const api::LogRecord& record) {
   return ByteCount{static_cast<std::int64_t>(size)};
 }
 
+// Collects the matches of one stretch, batch by batch.
+class StretchCollector {
+ public:
+  StretchCollector(PartitionReader& reader, const RecordQuery& query, const StretchLimits& limits)
+      : reader_(reader), query_(query), limits_(limits) {}
+
+  Result<Stretch> oldest_first() {
+    const BatchVisitor visit = [this](const ReadBatch& batch) { return visit_batch(batch, ScanOrder::oldest); };
+    const BatchWalk walk = TRY(reader_.read(limits_.from, limits_.end, visit));
+    return finish(walk, stopped_at_.value_or(walk.next));
+  }
+
+  Result<Stretch> newest_first(BackwardWalk& backward) {
+    const BatchVisitor visit = [this](const ReadBatch& batch) { return visit_batch(batch, ScanOrder::newest); };
+    const BatchWalk walk = TRY(backward.read(reader_, limits_.from, limits_.end, visit));
+    // Only its records tell where an entry of an older message format begins.
+    return finish(walk, stopped_at_.value_or(std::min(walk.next, lowest_offset_)));
+  }
+
+ private:
+  bool is_full() const {
+    return stretch_.matches.size() >= limits_.max_matches || stretch_.match_bytes >= limits_.max_bytes;
+  }
+
+  record::Walk visit_batch(const ReadBatch& batch, ScanOrder order) {
+    if (work_ >= limits_.max_bytes || (order == ScanOrder::newest && is_full())) return record::Walk::stop;
+    work_ += ByteCount{std::ssize(batch.bytes)};
+    if (batch.header) stretch_.last_timestamp = batch.header->max_timestamp;
+    if (batch.header && !query_.may_match(*batch.header)) return record::Walk::go_on;
+    if (order == ScanOrder::oldest) {
+      add_first_matches(batch);
+    } else {
+      add_last_matches(batch);
+    }
+    return stopped_at_ || !status_ ? record::Walk::stop : record::Walk::go_on;
+  }
+
+  void add_first_matches(const ReadBatch& batch) {
+    walk_records(batch, [&](const RecordInEntry& in_entry) {
+      if (!query_.matches(in_entry.record)) return record::Walk::go_on;
+      if (!is_full()) return add_match(batch, in_entry);
+      stopped_at_ = in_entry.record.offset;
+      stretch_.last_timestamp = in_entry.record.timestamp;
+      return record::Walk::stop;
+    });
+  }
+
+  // A batch can only be read forwards. The first pass finds its last matches, so that the second renders no others.
+  void add_last_matches(const ReadBatch& batch) {
+    const std::size_t known = stretch_.matches.size();
+    std::deque<Offset> wanted;
+    walk_records(batch, [&](const RecordInEntry& in_entry) {
+      lowest_offset_ = std::min(lowest_offset_, in_entry.record.offset);
+      if (!query_.matches(in_entry.record)) return record::Walk::go_on;
+      wanted.push_back(in_entry.record.offset);
+      if (known + wanted.size() > limits_.max_matches) {
+        stopped_at_ = next(wanted.front());
+        wanted.pop_front();
+      }
+      return record::Walk::go_on;
+    });
+    if (wanted.empty()) return;
+    walk_records(batch, [&](const RecordInEntry& in_entry) {
+      if (in_entry.record.offset != wanted.front()) return record::Walk::go_on;
+      wanted.pop_front();
+      const record::Walk added = add_match(batch, in_entry);
+      return wanted.empty() ? record::Walk::stop : added;
+    });
+    std::reverse(stretch_.matches.begin() + static_cast<std::ptrdiff_t>(known), stretch_.matches.end());
+  }
+
+  // Visits the batch's records that are within the limits.
+  void walk_records(const ReadBatch& batch, const std::function<record::Walk(const RecordInEntry&)>& visit) {
+    const auto walked = each_record(reader_.partition(), batch.bytes, batch.magic, [&](const RecordInEntry& in_entry) {
+      work_ += in_entry.size;
+      const Offset offset = in_entry.record.offset;
+      return offset < limits_.from || offset >= limits_.end ? record::Walk::go_on : visit(in_entry);
+    });
+    if (walked || !stretch_.warning.empty()) return;
+    stretch_.warning = fmt::format("the records of the batch that ends at offset {} cannot be read: {}",
+                                   batch.last_offset, walked.error().message());
+  }
+
+  record::Walk add_match(const ReadBatch& batch, const RecordInEntry& in_entry) {
+    const Result<TransactionOutcome> outcome = reader_.outcome_of(batch);
+    if (!outcome) {
+      status_ = outcome.error();
+      return record::Walk::stop;
+    }
+    const ReadBatch::Location location = batch.location.value_or(ReadBatch::Location{Offset{-1}, FilePosition{-1}});
+    const RecordPlace place{.segment = location.segment,
+                            .position = location.position,
+                            .control = batch.header && batch.header->is_control(),
+                            .aborted = *outcome == TransactionOutcome::aborted};
+    api::Match& match = stretch_.matches.emplace_back();
+    match.partition = reader_.partition().partition.partition.value;
+    match.in_open_transaction = *outcome == TransactionOutcome::open;
+    match.record = shown_record(reader_.partition(), in_entry, place);
+    match.record.remote = !batch.location;
+    if (!in_entry.withheld) match.excerpt = excerpt_of(query_, in_entry.record);
+    stretch_.match_bytes += response_bytes_of(match.record);
+    return record::Walk::go_on;
+  }
+
+  Result<Stretch> finish(const BatchWalk& walk, Offset boundary) {
+    if (!status_) return status_.error();
+    stretch_.next = std::clamp(boundary, limits_.from, limits_.end);
+    stretch_.scanned_bytes = walk.scanned;
+    if (stretch_.warning.empty()) stretch_.warning = walk.problem;
+    return std::move(stretch_);
+  }
+
+  PartitionReader& reader_;
+  const RecordQuery& query_;
+  const StretchLimits& limits_;
+  Stretch stretch_;
+  ByteCount work_{0};
+  std::optional<Offset> stopped_at_;  // inside a batch
+  Offset lowest_offset_{INT64_MAX};
+  Result<void> status_;
+};
+
 }  // namespace
 
-Result<Stretch> scan_stretch(Source& source, const PartitionAt& at, const ExtentAt& extent, const RecordQuery& query,
-                             const StretchLimits& limits) {
-  Stretch stretch;
-  TransactionMarks marks(source, at, limits.end);
-  ByteCount work{0};
-  std::optional<Offset> stopped_at;  // inside a batch
-  Result<void> marked;
+Result<Stretch> scan_stretch(PartitionReader& reader, const RecordQuery& query, const StretchLimits& limits) {
+  return StretchCollector(reader, query, limits).oldest_first();
+}
 
-  const auto visit_batch = [&](const EntryAt& entry) {
-    if (work >= limits.max_bytes) return record::Walk::stop;
-    work += entry.info.size;
-    stretch.scanned_bytes += entry.info.size;
-    if (entry.header) stretch.last_timestamp = entry.header->max_timestamp;
-    if (entry.header && !query.may_match(*entry.header)) return record::Walk::go_on;
-    const auto walked = each_record(at, entry.bytes, entry.info.magic, [&](const RecordInEntry& in_entry) {
-      const record::RecordView& record = in_entry.record;
-      work += in_entry.size;
-      if (record.offset < limits.from || record.offset >= limits.end) return record::Walk::go_on;
-      if (!query.matches(record)) return record::Walk::go_on;
-      if (stretch.matches.size() >= limits.max_matches || stretch.match_bytes >= limits.max_bytes) {
-        stopped_at = record.offset;
-        stretch.last_timestamp = record.timestamp;
-        return record::Walk::stop;
-      }
-      api::Match& match = stretch.matches.emplace_back();
-      match.partition = at.partition.partition.value;
-      match.record = shown_record(at, in_entry, {.segment = entry.open.at.base, .position = entry.info.position});
-      if (!in_entry.withheld) match.excerpt = excerpt_of(query, record);
-      stretch.match_bytes += response_bytes_of(match.record);
-      if (entry.header) marked = marks.mark(*entry.header, match);
-      return marked ? record::Walk::go_on : record::Walk::stop;
-    });
-    if (!walked && stretch.warning.empty()) {
-      stretch.warning = fmt::format("{}: cannot read the batch at position {}: {}", entry.open.name,
-                                    entry.info.position, walked.error().message());
-    }
-    return stopped_at || !marked ? record::Walk::stop : record::Walk::go_on;
-  };
-  // The walk's own byte limit also counts the way to `from`. Without an index, a small limit would never get there.
-  const EntryWalk walk = TRY(walk_log(at, extent, limits.from, limits.end, ByteCount{INT64_MAX}, visit_batch));
-  TRY(marked);
-  stretch.next = std::clamp(stopped_at.value_or(walk.complete ? limits.end : walk.next), limits.from, limits.end);
-  if (stretch.warning.empty()) stretch.warning = walk.problem;
-  return stretch;
+Result<Stretch> scan_stretch_backward(PartitionReader& reader, const RecordQuery& query, const StretchLimits& limits,
+                                      BackwardWalk& walk) {
+  return StretchCollector(reader, query, limits).newest_first(walk);
 }
 
 }  // namespace cordwood::inspector

@@ -6,37 +6,43 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "base/types.h"
 #include "inspector/api.h"
+#include "inspector/reading/backward_walk.h"
+#include "inspector/reading/partition_reader.h"
 #include "inspector/search/record_query.h"
-#include "inspector/sources/source.h"
-#include "inspector/views/partition_files.h"
 
 namespace cordwood::inspector {
 
+enum class ScanOrder : std::uint8_t { oldest, newest };
+
 struct StretchLimits {
   Offset from;
-  Offset end;  // exclusive
+  Offset end;  // exclusive, and not below `from`
   std::size_t max_matches = 1;
   // Bounds the bytes decompressed, and separately the bytes returned. The first batch is read whatever its size.
   ByteCount max_bytes;
 };
 
 struct Stretch {
-  std::vector<api::Match> matches;
-  Offset next;                    // where the following stretch starts
-  TimestampMs last_timestamp{0};  // of the last batch that was read
+  std::vector<api::Match> matches;  // in the order of the scan
+  Offset next;                      // the `from` of the following stretch, or its `end` if the scan goes backward
+  std::optional<TimestampMs> last_timestamp;  // of the last batch that was read
   ByteCount scanned_bytes;
   ByteCount match_bytes;  // an estimate of the matches' size in a response
   std::string warning;    // the first part of the stretch that could not be read, or empty
 };
 
-// Fails with Errc::io. Corrupt batches are skipped and reported in Stretch::warning.
-Result<Stretch> scan_stretch(Source& source, const PartitionAt& at, const ExtentAt& extent, const RecordQuery& query,
-                             const StretchLimits& limits);
+// Both fail with the reader's errors. Corrupt batches are skipped and reported in Stretch::warning.
+Result<Stretch> scan_stretch(PartitionReader& reader, const RecordQuery& query, const StretchLimits& limits);
+// Starts at `limits.end`. Pass the same `walk` for all stretches of a partition.
+Result<Stretch> scan_stretch_backward(PartitionReader& reader, const RecordQuery& query, const StretchLimits& limits,
+                                      BackwardWalk& walk);
 
 }  // namespace cordwood::inspector

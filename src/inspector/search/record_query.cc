@@ -51,6 +51,12 @@ Result<RecordQuery> RecordQuery::parse(const Terms& terms) {
   return query;
 }
 
+RecordQuery RecordQuery::with_control_records() {
+  RecordQuery query;
+  query.filter_.control_records = true;
+  return query;
+}
+
 std::optional<std::size_t> RecordQuery::end_of_text_in(BytesView bytes) const {
   if (!text_ || !text_->found_in(bytes)) return std::nullopt;
   // The expression reports no position, so this bisects for the shortest prefix that matches.

@@ -26,8 +26,10 @@ class RecordQuery {
 
   // Fails with Errc::invalid, naming the parameter.
   static Result<RecordQuery> parse(const Terms& terms);
+  // Matches every record, including transaction markers.
+  static RecordQuery with_control_records();
 
-  // Returns false if the batch can be skipped without decompressing it. Control batches are always skipped.
+  // Returns false if the batch can be skipped without decompressing it. A parsed query skips control batches.
   bool may_match(const record::BatchHeader& header) const { return filter_.may_hold(header); }
   bool matches(const record::RecordView& record) const;
 

@@ -10,7 +10,8 @@ ScanCursors::ScanCursors(Source& source, const Clock& clock) : source_(source), 
 
 Result<api::MatchPage> ScanCursors::search(const api::SearchQuery& query) {
   const RecordQuery::Terms terms{query.key, query.text, query.regex.value_or(false), query.from_ms, query.end_ms};
-  return advance({TopicScan::Kind::search, query.topic, query.partition, terms, query.cursor, query.limit});
+  const ScanOrder order = query.order == api::SearchOrder::newest ? ScanOrder::newest : ScanOrder::oldest;
+  return advance({TopicScan::Kind::search, query.topic, query.partition, terms, query.cursor, query.limit, order});
 }
 
 Result<api::MatchPage> ScanCursors::follow(const api::FollowQuery& query) {
@@ -24,15 +25,15 @@ Result<api::MatchPage> ScanCursors::advance(const Request& request) {
   Step step = TRY(find_or_start(request));
   TopicScan scan = *step.scan;
   api::MatchPage page = TRY(scan.advance(source_, clock_, static_cast<std::size_t>(limit)));
-  const bool is_finished = request.kind == TopicScan::Kind::search && page.caught_up;
-  if (!is_finished) page.cursor = store(std::move(step), std::move(scan));
+  if (!scan.is_finished()) page.cursor = store(std::move(step), std::move(scan));
   return page;
 }
 
 Result<ScanCursors::Step> ScanCursors::find_or_start(const Request& request) {
   if (!request.cursor) {
     RecordQuery query = TRY(RecordQuery::parse(request.terms));
-    TopicScan scan = TRY(TopicScan::start(source_, request.kind, request.topic, request.partition, std::move(query)));
+    TopicScan scan =
+        TRY(TopicScan::start(source_, request.kind, request.order, request.topic, request.partition, std::move(query)));
     return Step{.cursor = {}, .scan = std::make_shared<const TopicScan>(std::move(scan))};
   }
   MutexLock lock(mu_);

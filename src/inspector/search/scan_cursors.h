@@ -41,6 +41,7 @@ class ScanCursors {
     RecordQuery::Terms terms;
     std::optional<std::string> cursor;
     std::optional<std::int64_t> limit;
+    ScanOrder order = ScanOrder::oldest;
   };
   struct Step {
     std::string cursor;

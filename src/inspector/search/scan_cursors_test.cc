@@ -9,9 +9,10 @@
 #include "broker/broker_testing.h"
 #include "broker/maintenance.h"
 #include "datadir/datadir_testing.h"
+#include "inspector/reading/local_reader.h"
+#include "inspector/search/record_page.h"
 #include "inspector/sources/directory_source.h"
 #include "inspector/sources/live_source.h"
-#include "inspector/views/views.h"
 #include "protocol/messages/delete_topics.h"
 #include "storage/log_testing.h"
 
@@ -225,6 +226,25 @@ TEST_F(LiveScanTest, AFollowerWaitsForTheOutcomeOfATransaction) {
   EXPECT_TRUE(page.rows[0].record.aborted);
 }
 
+TEST(DirectoryScan, ReadsOlderMessageFormatsBackwards) {
+  ManualClock clock;
+  SeededRandom random(1);
+  io::MemFileSystem files;
+  offline::load_golden(files, "legacy-before");
+  const auto source = DirectorySource::open(files, clock, random, "/data", {}).value();
+  ScanCursors scans(*source, clock);
+  const auto offsets_in = [&](api::SearchOrder order) {
+    std::vector<std::int64_t> offsets;
+    const api::MatchPage all = search_all(scans, {.topic = "g-legacy", .partition = 0, .limit = 2, .order = order});
+    for (const api::Match& match : all.rows) offsets.push_back(match.record.offset);
+    return offsets;
+  };
+  std::vector<std::int64_t> expected = offsets_in(api::SearchOrder::oldest);
+  ASSERT_GT(expected.size(), 2U);
+  std::ranges::sort(expected, std::greater());
+  EXPECT_EQ(offsets_in(api::SearchOrder::newest), expected);
+}
+
 TEST(DirectoryScan, FindsTheRecordsThatTheRecordsViewShows) {
   ManualClock clock;
   SeededRandom random(1);
@@ -232,7 +252,8 @@ TEST(DirectoryScan, FindsTheRecordsThatTheRecordsViewShows) {
   offline::load_golden(files, "transactions");
   const auto source = DirectorySource::open(files, clock, random, "/data", {}).value();
   const PartitionAt at = source->partition({"g-txn", PartitionId{0}}).value();
-  const api::RecordPage page = view_records(at, {.limit = 200}).value();
+  const api::RecordPage page =
+      view_records(*open_local_reader(at, nullptr).value(), {.offset = 0, .limit = 200}, clock).value();
   std::set<std::pair<std::int64_t, bool>> expected;
   for (const api::LogRecord& record : page.rows) {
     if (record.kind == api::RecordKind::data) expected.emplace(record.offset, record.aborted);

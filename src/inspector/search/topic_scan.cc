@@ -3,51 +3,54 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <queue>
 #include <utility>
 
-#include "inspector/search/partition_scan.h"
+#include "inspector/reading/broker_requests.h"
+#include "inspector/reading/readers.h"
 
 namespace cordwood::inspector {
 namespace {
 
-// A slice ends at the first of these limits.
+// A slice ends at the first of these limits. It gets more time if it waits for the network, or starts a follower.
 constexpr DurationMs kSliceTime{50};
+constexpr DurationMs kClusterSliceTime{200};
+constexpr DurationMs kFollowStartTime{1'000};
 constexpr ByteCount kSliceScannedBytes{32 * MiB};
 constexpr ByteCount kSliceResponseBytes{1 * MiB};
 
 constexpr ByteCount kStretchBytes{1 * MiB};
 // Each stretch decompresses its first batch again, so it should be allowed more than a match or two.
 constexpr std::size_t kMinStretchMatches = 10;
-constexpr std::size_t kMaxScanWarnings = 10;
 // How many of the newest records a follower starts with.
-constexpr std::int64_t kFollowBacklog = 20;
-
-void add_scan_warning(api::MatchPage& page, const TopicPartition& partition, const std::string& warning) {
-  if (warning.empty() || page.warnings.size() >= kMaxScanWarnings) return;
-  page.warnings.push_back(fmt::format("{}: {}", partition.to_string(), warning));
-}
-
-// Returns the first offset that may have a timestamp of `time` or later. The time index does the work.
-Offset first_offset_since(Source& source, const PartitionAt& at, TimestampMs time, Offset from, Offset end) {
-  const auto log = at.log ? at.log : source.log(at.partition);
-  if (log == nullptr) return from;
-  const Offset known_end = log->log_end_offset();
-  const auto found = log->find_by_timestamp_within(time, kLargestShownBatch);
-  if (!found) return from;
-  return std::clamp(*found ? (*found)->offset : known_end, from, end);
-}
+constexpr std::size_t kFollowBacklog = 20;
 
 }  // namespace
 
-TopicScan::TopicScan(Kind kind, std::string topic, RecordQuery query)
-    : kind_(kind), topic_(std::move(topic)), query_(std::move(query)) {}
+struct TopicScan::Slice {
+  Source& source;
+  const Clock& clock;
+  std::size_t limit;
+  MonotonicNs deadline;
+  api::MatchPage page;
+  bool has_read = false;
 
-Result<TopicScan> TopicScan::start(Source& source, Kind kind, std::string topic, std::optional<std::int64_t> partition,
-                                   RecordQuery query) {
+  bool is_over() const { return page.scanned_bytes >= kSliceScannedBytes.value || clock.monotonic() >= deadline; }
+  // The matches that one of `partitions` may contribute in one stretch.
+  std::size_t share(std::size_t partitions) const {
+    return std::min(std::max(limit / partitions, kMinStretchMatches), limit);
+  }
+};
+
+TopicScan::TopicScan(Kind kind, ScanOrder order, std::string topic, RecordQuery query)
+    : kind_(kind), order_(order), topic_(std::move(topic)), query_(std::move(query)) {}
+
+Result<TopicScan> TopicScan::start(Source& source, Kind kind, ScanOrder order, std::string topic,
+                                   std::optional<std::int64_t> partition, RecordQuery query) {
   const TopicShape shape = TRY(source.shape(topic));
-  TopicScan scan(kind, std::move(topic), std::move(query));
+  TopicScan scan(kind, order, std::move(topic), std::move(query));
   scan.topic_id_ = shape.topic_id;
   if (partition) {
     const auto found = std::ranges::find(shape.partitions, *partition, &PartitionId::value);
@@ -56,57 +59,215 @@ Result<TopicScan> TopicScan::start(Source& source, Kind kind, std::string topic,
     }
     scan.only_partition_ = *found;
   }
-  scan.add_new_partitions(source, shape);
-  if (kind == Kind::follow) {
-    api::MatchPage unused;
-    scan.move_ends(source, unused);
-    scan.skip_backlog(kFollowBacklog);
-    for (Position& position : scan.positions_) position.start = position.next;
-  }
+  scan.add_new_partitions(shape);
   return scan;
 }
 
-void TopicScan::add_new_partitions(Source& source, const TopicShape& shape) {
+bool TopicScan::is_finished() const {
+  return kind_ == Kind::search && std::ranges::none_of(positions_, &Position::has_work);
+}
+
+void TopicScan::add_new_partitions(const TopicShape& shape) {
+  const bool goes_backward = order_ == ScanOrder::newest || (kind_ == Kind::follow && !is_following_);
   for (const PartitionId partition : shape.partitions) {
     if (only_partition_ && partition != *only_partition_) continue;
     const auto place = std::ranges::lower_bound(positions_, partition, {}, &Position::partition);
     if (place != positions_.end() && place->partition == partition) continue;
-    const PartitionBounds bounds = source.bounds({topic_, partition});
-    const Offset start = bounds.log_start.value_or(Offset{0});
-    const Offset end = kind_ == Kind::search ? std::max(start, bounds.log_end.value_or(start)) : start;
-    positions_.insert(place, {.partition = partition, .start = start, .next = start, .end = end});
+    positions_.insert(place, {.partition = partition,
+                              .is_visited = kind_ == Kind::follow,
+                              .seek_time = query_.from_time(),
+                              .reached = TimestampMs{goes_backward ? INT64_MAX : 0}});
   }
 }
 
-void TopicScan::move_ends(Source& source, api::MatchPage& page) {
+void TopicScan::update_bounds(Slice& slice) {
+  std::vector<Position*> asked;
+  std::vector<TopicPartition> names;
   for (Position& position : positions_) {
-    const PartitionBounds bounds = source.bounds({topic_, position.partition});
-    if (!bounds.log_end) continue;
-    const Offset stable = std::min(*bounds.log_end, bounds.last_stable.value_or(*bounds.log_end));
-    position.end = std::max(position.end, stable);
-    page.waiting_offsets += (*bounds.log_end - stable).value;
+    if (kind_ == Kind::search && (position.bounds || !position.has_work())) continue;
+    asked.push_back(&position);
+    names.push_back({topic_, position.partition});
   }
-}
-
-void TopicScan::warn_of_skipped_partitions(Source& source, api::MatchPage& page) {
-  const Placement here = source.placement();
-  for (Position& position : positions_) {
-    if (std::exchange(position.is_visited, true)) continue;
-    const TopicPartition name{topic_, position.partition};
-    if (here.is_remote(name)) {
-      add_scan_warning(page, name, "skipped: " + here.where_to_look(name));
-    } else if (here.in_cluster && page.warnings.size() < kMaxScanWarnings && !source.bounds(name).log_end) {
-      const Result<PartitionAt> at = source.partition_files(name);
-      if (!at && at.error().code == Errc::closed) add_scan_warning(page, name, "skipped: " + at.error().message());
+  const std::vector<Result<LogBounds>> found = committed_bounds(slice.source, names, slice.clock);
+  for (std::size_t i = 0; i < asked.size(); ++i) {
+    Position& position = *asked[i];
+    position.uses_replica = false;
+    if (found[i]) {
+      set_bounds(slice, position, *found[i]);
+      if (!position.has_work()) position.trouble.reset();
+      continue;
+    }
+    const Error& error = found[i].error();
+    if (should_retry(slice, position, error)) continue;
+    if (const Result<LogBounds> own = replica_bounds(slice.source, names[i])) {
+      position.uses_replica = true;
+      set_bounds(slice, position, *own);
+      position.trouble->reason = "only this broker's replica was read, which may lack records: " + error.message();
+      if (kind_ == Kind::search) coverage_.add_unread(position.partition, std::exchange(position.trouble, {})->reason);
+    } else if (kind_ == Kind::search) {
+      give_up(position, error);
     }
   }
+}
+
+void TopicScan::set_bounds(Slice& slice, Position& position, const LogBounds& bounds) {
+  position.bounds = bounds;
+  const bool is_first = !std::exchange(position.has_range, true);
+  if (is_first) position.next = position.end = bounds.log_start;
+  if (kind_ == Kind::follow) {
+    extend(position, bounds.last_stable);
+    slice.page.waiting_offsets += (bounds.high_watermark - bounds.last_stable).value;
+  } else if (is_first) {
+    extend(position, bounds.high_watermark);
+  }
+}
+
+void TopicScan::extend(Position& position, Offset end) {
+  if (end <= position.end) return;
+  coverage_.add_to_total(end - position.end);
+  position.end = end;
+}
+
+bool TopicScan::should_retry(const Slice& slice, Position& position, const Error& error) {
+  const MonotonicNs now = slice.clock.monotonic();
+  const MonotonicNs since = position.trouble ? position.trouble->since : now;
+  position.trouble = Trouble{error.message(), since};
+  position.bounds.reset();
+  return is_transient(error) && now - since < to_ns(kRetryTime);
+}
+
+void TopicScan::give_up(Position& position, const Error& error) {
+  coverage_.add_unread(position.partition, "skipped: " + error.message(), position.end - position.next);
+  position.next = position.end;
+  position.is_visited = true;
+  position.trouble.reset();
+}
+
+Result<Stretch> TopicScan::try_read_stretch(Slice& slice, Position& position, ScanOrder order,
+                                            std::size_t max_matches) {
+  const TopicPartition name{topic_, position.partition};
+  const auto reader = TRY(position.uses_replica ? open_replica_reader(slice.source, name)
+                                                : open_reader(slice.source, name, *position.bounds));
+  // Source::bounds() may underestimate the end of a log in a directory.
+  if (!position.is_visited && !reader->partition().is_live) extend(position, reader->bounds().high_watermark);
+  const Offset first_left = std::clamp(reader->bounds().log_start, position.next, position.end);
+  slice.page.deleted_offsets += (first_left - position.next).value;
+  position.next = first_left;
+  if (position.seek_time) {
+    const Offset found = TRY(reader->first_offset_since(*position.seek_time));
+    position.next = std::clamp(found, position.next, position.end);
+    position.seek_time.reset();
+  }
+  const StretchLimits limits{position.next, position.end, max_matches, kStretchBytes};
+  return order == ScanOrder::oldest ? scan_stretch(*reader, query_, limits)
+                                    : scan_stretch_backward(*reader, query_, limits, position.backward);
+}
+
+Stretch TopicScan::read_stretch(Slice& slice, Position& position, ScanOrder order, std::size_t max_matches) {
+  Result<Stretch> stretch = try_read_stretch(slice, position, order, max_matches);
+  if (!stretch) {
+    const Error& error = stretch.error();
+    const bool is_retried = should_retry(slice, position, error) || (kind_ == Kind::follow && is_transient(error));
+    if (!is_retried) give_up(position, error);
+    return {};
+  }
+  slice.has_read = true;
+  slice.page.scanned_bytes += stretch->scanned_bytes.value;
+  position.is_visited = true;
+  (order == ScanOrder::oldest ? position.next : position.end) = stretch->next;
+  if (!position.uses_replica) position.trouble.reset();
+  if (!stretch->warning.empty()) coverage_.add_unread(position.partition, stretch->warning);
+  return *std::move(stretch);
+}
+
+void TopicScan::read_oldest_first(Slice& slice) {
+  const auto is_later = [](const Position* a, const Position* b) {
+    return std::pair(a->reached, a->partition) > std::pair(b->reached, b->partition);
+  };
+  std::priority_queue<Position*, std::vector<Position*>, decltype(is_later)> queue(is_later);
+  for (Position& position : positions_) {
+    if (position.is_readable()) queue.push(&position);
+  }
+  std::vector<api::Match>& rows = slice.page.rows;
+  ByteCount response_bytes{0};
+  while (!queue.empty()) {
+    const std::size_t share = std::min(slice.share(queue.size()), slice.limit - rows.size());
+    Position& position = *queue.top();
+    queue.pop();
+    Stretch stretch = read_stretch(slice, position, ScanOrder::oldest, share);
+    position.reached = stretch.last_timestamp.value_or(position.reached);
+    response_bytes += stretch.match_bytes;
+    std::ranges::move(stretch.matches, std::back_inserter(rows));
+    if (position.is_readable()) queue.push(&position);
+    if (rows.size() >= slice.limit || response_bytes >= kSliceResponseBytes || slice.is_over()) break;
+  }
+}
+
+// Merges the partitions by time. A match is returned only once no partition can have a newer one. The others are put
+// back into their partition's range, so that a scan stores no records between slices.
+void TopicScan::read_newest_first(Slice& slice) {
+  struct Candidate {
+    TimestampMs time;  // never above that of an earlier candidate from its partition, which keeps their offset order
+    Position* position;
+    api::Match match;
+  };
+  std::vector<Candidate> candidates;  // the newest first
+  const auto put_back_last = [&] {
+    const Candidate& last = candidates.back();
+    last.position->end = std::max(last.position->end, Offset{last.match.record.offset + 1});
+    last.position->reached = last.time;
+    candidates.pop_back();
+  };
+  std::priority_queue<std::pair<TimestampMs, Position*>> queue;
+  for (Position& position : positions_) {
+    if (position.is_readable()) queue.emplace(position.reached, &position);
+  }
+  while (!queue.empty()) {
+    if (candidates.size() == slice.limit && queue.top().first <= candidates.back().time) break;
+    const std::size_t share = slice.share(queue.size());
+    Position& position = *queue.top().second;
+    queue.pop();
+    Stretch stretch = read_stretch(slice, position, ScanOrder::newest, share);
+    for (api::Match& match : stretch.matches) {
+      position.reached = std::min(position.reached, TimestampMs{match.record.timestamp_ms});
+      candidates.push_back({position.reached, &position, std::move(match)});
+    }
+    position.reached = std::min(position.reached, stretch.last_timestamp.value_or(position.reached));
+    if (position.is_readable()) queue.emplace(position.reached, &position);
+    std::ranges::stable_sort(candidates, std::greater(), &Candidate::time);
+    while (candidates.size() > slice.limit) put_back_last();
+    if (slice.is_over()) break;
+  }
+  // A follower gets only this one slice for its first records.
+  if (kind_ == Kind::search && !queue.empty()) {
+    while (!candidates.empty() && candidates.back().time < queue.top().first) put_back_last();
+  }
+  for (Candidate& candidate : candidates) slice.page.rows.push_back(std::move(candidate.match));
+}
+
+void TopicScan::start_following(Slice& slice) {
+  std::vector<Offset> ends;
+  for (const Position& position : positions_) ends.push_back(position.end);
+  slice.limit = std::min(slice.limit, kFollowBacklog);
+  slice.deadline = slice.clock.monotonic() + to_ns(kFollowStartTime);
+  read_newest_first(slice);
+  std::ranges::reverse(slice.page.rows);
+  for (std::size_t i = 0; i < positions_.size(); ++i) {
+    Position& position = positions_[i];
+    coverage_.add_to_total(position.next - position.end);
+    position.next = position.end = ends[i];
+    position.reached = TimestampMs{0};
+    // The partition's end is not known, so time must tell the new records from the old ones once it is back.
+    if (!position.has_range) position.seek_time = slice.clock.now();
+  }
+  is_following_ = true;
 }
 
 std::int64_t TopicScan::skip_backlog(std::int64_t limit) {
   const auto backlog_of = [](const Position* position) { return (position->end - position->next).value; };
   std::vector<Position*> behind;
   for (Position& position : positions_) {
-    if (position.next < position.end) behind.push_back(&position);
+    if (position.is_readable() && !position.seek_time) behind.push_back(&position);
   }
   // Each partition gets an equal share of what is left. Quiet partitions go first and leave the rest to busy ones.
   std::ranges::stable_sort(behind, {}, backlog_of);
@@ -121,82 +282,43 @@ std::int64_t TopicScan::skip_backlog(std::int64_t limit) {
   return skipped;
 }
 
-Result<ByteCount> TopicScan::read_stretch(Source& source, Position& position, std::size_t max_matches,
-                                          api::MatchPage& page) {
-  const PartitionAt at = TRY(source.partition_files({topic_, position.partition}));
-  const ExtentAt extent = TRY(extent_of(at));
-  const bool is_first_search_visit = kind_ == Kind::search && !position.is_visited;
-  position.is_visited = true;
-  // Source::bounds() may underestimate the end of a log in a directory.
-  if (is_first_search_visit && !at.is_live) position.end = std::max(position.end, extent.high_watermark);
-  if (position.next < extent.log_start) {
-    const Offset first_left = std::min(extent.log_start, position.end);
-    page.deleted_offsets += (first_left - position.next).value;
-    position.next = first_left;
+void TopicScan::describe_progress(api::MatchPage& page) const {
+  OffsetDelta remaining{0};
+  std::vector<api::UnreadPart> retrying;
+  for (const Position& position : positions_) {
+    remaining += position.end - position.next;
+    if (position.trouble) retrying.push_back({position.partition.value, position.trouble->reason});
   }
-  if (is_first_search_visit && query_.from_time()) {
-    position.next = first_offset_since(source, at, *query_.from_time(), position.next, position.end);
-  }
-  if (position.next >= position.end) return ByteCount{0};
-
-  Stretch stretch =
-      TRY(scan_stretch(source, at, extent, query_, {position.next, position.end, max_matches, kStretchBytes}));
-  position.next = stretch.next;
-  position.reached = stretch.last_timestamp;
-  page.scanned_bytes += stretch.scanned_bytes.value;
-  std::ranges::move(stretch.matches, std::back_inserter(page.rows));
-  add_scan_warning(page, at.partition, stretch.warning);
-  return stretch.match_bytes;
+  coverage_.describe(topic_, remaining, std::move(retrying), page);
+  page.caught_up = kind_ == Kind::search ? is_finished() && !page.incomplete
+                                         : std::ranges::none_of(positions_, &Position::is_readable);
 }
 
 Result<api::MatchPage> TopicScan::advance(Source& source, const Clock& clock, std::size_t limit) {
-  const MonotonicNs deadline = clock.monotonic() + to_ns(kSliceTime);
   const Result<TopicShape> shape = source.shape(topic_);
   if (!shape || shape->topic_id != topic_id_) {
     return Error{Errc::not_found, fmt::format("topic '{}' has been deleted", topic_)};
   }
-  api::MatchPage page;
-  if (kind_ == Kind::follow) {
-    add_new_partitions(source, *shape);
-    warn_of_skipped_partitions(source, page);
-    move_ends(source, page);
-    if (query_.matches_everything()) page.skipped_offsets = skip_backlog(static_cast<std::int64_t>(limit));
-  }
+  if (kind_ == Kind::follow) add_new_partitions(*shape);
+  Slice slice{.source = source, .clock = clock, .limit = limit};
+  update_bounds(slice);
+  slice.deadline = clock.monotonic() + to_ns(source.placement().in_cluster ? kClusterSliceTime : kSliceTime);
 
-  const auto has_work = [&](const Position& position) {
-    return position.next < position.end || (kind_ == Kind::search && !position.is_visited);
-  };
-  const auto is_later = [](const Position* a, const Position* b) {
-    return std::pair(a->reached, a->partition) > std::pair(b->reached, b->partition);
-  };
-  std::priority_queue<Position*, std::vector<Position*>, decltype(is_later)> queue(is_later);
-  for (Position& position : positions_) {
-    if (has_work(position)) queue.push(&position);
-  }
-  ByteCount response_bytes{0};
-  while (!queue.empty()) {
-    const std::size_t share = std::min(std::max(limit / queue.size(), kMinStretchMatches), limit - page.rows.size());
-    Position& position = *queue.top();
-    queue.pop();
-    if (const Result<ByteCount> read = read_stretch(source, position, share, page)) {
-      response_bytes += *read;
-    } else {
-      add_scan_warning(page, {topic_, position.partition}, "skipped: " + read.error().message());
-      position.is_visited = true;
-      position.next = position.end;
+  if (order_ == ScanOrder::newest) {
+    read_newest_first(slice);
+  } else {
+    if (kind_ == Kind::follow && !is_following_) start_following(slice);
+    if (kind_ == Kind::follow && query_.matches_everything()) {
+      slice.page.skipped_offsets = skip_backlog(static_cast<std::int64_t>(limit));
     }
-    if (has_work(position)) queue.push(&position);
-    const bool is_full = page.rows.size() >= limit || response_bytes >= kSliceResponseBytes;
-    if (is_full || page.scanned_bytes >= kSliceScannedBytes.value || clock.monotonic() >= deadline) break;
+    read_oldest_first(slice);
+    std::ranges::stable_sort(slice.page.rows, {}, [](const api::Match& match) { return match.record.timestamp_ms; });
   }
-
-  page.caught_up = queue.empty();
-  for (const Position& position : positions_) {
-    page.scanned_offsets += (position.next - position.start).value;
-    page.total_offsets += (position.end - position.start).value;
-  }
-  std::ranges::stable_sort(page.rows, {}, [](const api::Match& match) { return match.record.timestamp_ms; });
-  return page;
+  // A client asks for the next slice of a search at once, so the pause between retries must be here.
+  const bool is_waiting = kind_ == Kind::search && !slice.has_read && !is_finished();
+  if (BrokerRequests* requests = is_waiting ? source.broker_requests() : nullptr) requests->back_off();
+  describe_progress(slice.page);
+  return std::move(slice.page);
 }
 
 }  // namespace cordwood::inspector

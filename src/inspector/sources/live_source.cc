@@ -15,6 +15,7 @@
 #include "broker/role/cluster_role.h"
 #include "inspector/cluster/coordinator_coverage.h"
 #include "inspector/cluster/integrity_view.h"
+#include "inspector/cluster/leader_counts.h"
 #include "inspector/settings/broker_settings_view.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/share_progress.h"
@@ -24,6 +25,7 @@ namespace cordwood::inspector {
 namespace {
 
 constexpr DurationMs kTableAge{200};
+constexpr DurationMs kMaxTableAge{2'000};
 constexpr DurationMs kRateWindow{2'000};
 constexpr DurationMs kSampleDistance{200};
 // Samples that are further apart say nothing of now.
@@ -110,8 +112,9 @@ std::optional<RateMeter::Rate> RateMeter::rate_of(const void* what, const Counts
               static_cast<double>(counts.bytes - before.bytes) / seconds};
 }
 
-LiveSource::LiveSource(const broker::View& view, const Clock& clock, TimestampMs started, node::ClusterControl* cluster)
-    : view_(view), clock_(clock), started_(started), peers_{&view, cluster, &view.config()} {}
+LiveSource::LiveSource(const broker::View& view, const Clock& clock, TimestampMs started, node::ClusterControl* cluster,
+                       BrokerRequests* requests)
+    : view_(view), clock_(clock), started_(started), peers_{&view, cluster, &view.config()}, requests_(requests) {}
 
 Placement LiveSource::placement() { return {view_.image(), view_.config().node_id, view_.role().has_other_brokers()}; }
 
@@ -159,7 +162,7 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
   {
     MutexLock lock(mu_);
     // Counts may lag, but a topic must be listed as soon as it has been created.
-    if (table_ && now - table_->taken < to_ns(kTableAge) && table_image_.lock() == image) return table_;
+    if (table_ && now < table_expires_ && table_image_.lock() == image) return table_;
   }
   const auto partitions = view_.partitions();
   auto table = std::make_shared<TopicTable>();
@@ -169,6 +172,9 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
     const bool internal = has_internal_name(totals.name);
     table->topics.push_back({std::move(totals), internal});
   }
+  const MonotonicNs asked = clock_.monotonic();
+  if (requests_ != nullptr) add_leader_counts(*this, clock_, *table);
+  const MonotonicNs counted = clock_.monotonic();
   std::unordered_map<std::string_view, TopicFacts*> by_name;
   for (TopicFacts& facts : table->topics) by_name.emplace(facts.name, &facts);
   RateMeter::Sample sample;
@@ -179,14 +185,16 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
     if (at == by_name.end()) continue;
     TopicFacts& facts = *at->second;
     const RateMeter::Counts counts = counts_of(*partition);
-    if (const auto rate = meter_.rate_of(partition.get(), counts, now)) {
+    if (const auto rate = meter_.rate_of(partition.get(), counts, counted)) {
       facts.records_per_second = facts.records_per_second.value_or(0) + rate->records_per_second;
       facts.bytes_per_second = facts.bytes_per_second.value_or(0) + rate->bytes_per_second;
     }
     sample.emplace(partition.get(), counts);
   }
-  meter_.add(now, std::move(sample));
+  meter_.add(counted, std::move(sample));
   table_ = table;
+  // The leaders of a large cluster are asked less often.
+  table_expires_ = counted + std::clamp(DurationNs{10 * (counted - asked).value}, to_ns(kTableAge), to_ns(kMaxTableAge));
   table_image_ = image;
   return table;
 }
@@ -263,6 +271,7 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
       row.bytes_per_second = rate->bytes_per_second;
     }
   }
+  add_leader_offsets(*this, clock_, topic);
   return topic;
 }
 
@@ -363,6 +372,7 @@ Result<PartitionAt> LiveSource::partition_files(const TopicPartition& name) {
   PartitionAt at;
   at.log = log(name);
   if (const auto why = at.log == nullptr ? why_held(view_, name) : std::nullopt) return Error{Errc::closed, *why};
+  if (at.log == nullptr && view_.is_loading(name)) return Error{Errc::closed, "the log is still being recovered"};
   if (!topic || at.log == nullptr) return Error{Errc::not_found, "the partition is not online on this broker"};
   at.partition = name;
   at.topic_id = topic->id;
@@ -398,6 +408,19 @@ PartitionBounds LiveSource::consumer_bounds(const TopicPartition& name) {
   const broker::metadata::PartitionState* state = here.image->partition(name);
   const bool is_stale = here.in_cluster && state != nullptr && !broker::is_in_sync(*state, here.self);
   return is_stale ? PartitionBounds{.is_remote = true} : bounds(name);
+}
+
+ReplicaStanding LiveSource::standing(const TopicPartition& name) {
+  const Placement here = placement();
+  const broker::metadata::PartitionState* state = here.image->partition(name);
+  if (requests_ == nullptr || !here.in_cluster || state == nullptr) return ReplicaStanding::authoritative;
+  const auto partition = view_.find(name);
+  const bool is_online = partition != nullptr && partition->check_replica(-1) == protocol::ErrorCode::NONE;
+  if (!is_online || !broker::is_in_sync(*state, here.self)) return ReplicaStanding::behind;
+  // A new leader's high watermark can be below the one that its predecessor has shown (KIP-207).
+  const auto leadership = partition->leadership();
+  const bool knows_end = leadership.is_leader && partition->log()->high_watermark() >= leadership.epoch_start_offset;
+  return knows_end ? ReplicaStanding::authoritative : ReplicaStanding::in_sync;
 }
 
 std::vector<storage::RetentionVerdict> LiveSource::retention(const TopicPartition& name, TimestampMs now) {

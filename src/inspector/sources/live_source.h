@@ -43,8 +43,9 @@ class RateMeter {
 class LiveSource : public Source {
  public:
   // All must outlive it. `started`: when the broker did. With a `cluster`, groups and transactional ids are those of all
-  // its running brokers.
-  LiveSource(const broker::View& view, const Clock& clock, TimestampMs started, node::ClusterControl* cluster = nullptr);
+  // its running brokers. With `requests`, records and their counts are those of the whole cluster.
+  LiveSource(const broker::View& view, const Clock& clock, TimestampMs started, node::ClusterControl* cluster = nullptr,
+             BrokerRequests* requests = nullptr);
 
   const Peers& peers() const { return peers_; }
 
@@ -61,6 +62,8 @@ class LiveSource : public Source {
   std::shared_ptr<const storage::PartitionLog> log(const TopicPartition& partition) override;
   PartitionBounds bounds(const TopicPartition& partition) override;
   PartitionBounds consumer_bounds(const TopicPartition& partition) override;
+  ReplicaStanding standing(const TopicPartition& partition) override;
+  BrokerRequests* broker_requests() override { return requests_; }
   std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) override;
   Result<std::vector<GroupFacts>> groups() override;
   std::vector<std::string> group_warnings() override;
@@ -81,9 +84,11 @@ class LiveSource : public Source {
   const Clock& clock_;
   const TimestampMs started_;
   const Peers peers_;
+  BrokerRequests* const requests_;
   Mutex mu_;
   RateMeter meter_ GUARDED_BY(mu_);
   std::shared_ptr<const TopicTable> table_ GUARDED_BY(mu_);
+  MonotonicNs table_expires_ GUARDED_BY(mu_){0};
   std::weak_ptr<const broker::metadata::Image> table_image_ GUARDED_BY(mu_);  // the metadata that table_ reflects
   Mutex taking_mu_;  // before mu_: one takes a table, the others wait for it
 };

@@ -9,6 +9,8 @@
 #include "broker/groups/coordinator.h"
 #include "inspector/actions.h"
 #include "inspector/actions/group_actions.h"
+#include "inspector/reading/local_reader.h"
+#include "inspector/search/record_page.h"
 #include "inspector/ticker.h"
 #include "inspector/views/views.h"
 #include "node/metrics.h"
@@ -96,7 +98,8 @@ TEST_F(LiveSourceTest, ShowsTheLogOfTheMetadata) {
   EXPECT_EQ(source_.bounds(name).log_end, Offset{*topic.partitions[0].high_watermark});
   EXPECT_EQ(source_.partition_tick(name)->segments, 1);
   // Its records are decoded; the one of the topic is among them.
-  const auto page = view_records(at, {"__cluster_metadata", 0, at.log->log_start_offset().value, 200});
+  const auto page = view_records(*open_local_reader(at, nullptr).value(), {.offset = at.log->log_start_offset().value, .limit = 200},
+                                 broker_.clock());
   ASSERT_TRUE(page) << page.error().message();
   const bool has_topic = std::ranges::any_of(page->rows, [](const api::LogRecord& record) {
     return record.value && record.value->decoded && record.value->decoded->find("\"orders\"") != std::string::npos;

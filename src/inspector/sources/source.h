@@ -1,7 +1,8 @@
 // inspector/sources/source.h — where the inspector's data comes from: a broker that runs, or directories that nobody may change.
 //
-// What is cheap is given for all topics at once; a PartitionAt, for which a log may have to be opened, for one partition. Nothing
-// here waits for a broker, and nothing changes one: that is actions.h. Threads: any, several at once.
+// What is cheap is given for all topics at once; a PartitionAt, for which a log may have to be opened, for one partition. Only
+// topics() and topic() of a cluster member wait for other brokers. Nothing changes a broker: that is actions.h. To read records,
+// use reading/readers.h. Threads: any, several at once.
 #pragma once
 
 #include <cstdint>
@@ -24,12 +25,16 @@
 
 namespace cordwood::inspector {
 
+class BrokerRequests;
+
 // For a directory, `records` is as far as its checkpoints tell, and there is no traffic.
 struct TopicFacts : broker::TopicTotals {
   bool internal = false;
   // Of a broker only: what clients have written in the last seconds.
   std::optional<double> records_per_second;
   std::optional<double> bytes_per_second;
+  // The partitions whose records `records` may lack. If it is absent, these are the remote partitions.
+  std::optional<std::int64_t> uncounted_partitions;
 };
 
 // All topics, by name, at one time.
@@ -98,6 +103,13 @@ struct PartitionBounds {
   bool is_remote = false;             // the partition exists, but only other brokers know its offsets
 };
 
+// How far the local files can be trusted to have a partition's committed records.
+enum class ReplicaStanding : std::uint8_t {
+  authoritative,  // this broker leads the partition, or there is no broker to ask
+  in_sync,        // they have the records, but the high watermark may trail the partition's
+  behind,         // the replica is absent, closed, offline or out of sync
+};
+
 struct TopicShape {
   std::optional<Uuid> topic_id;
   std::vector<PartitionId> partitions;  // ascending
@@ -116,7 +128,7 @@ class Source {
   virtual Placement placement() = 0;
   // Secrets are already withheld.
   virtual api::BrokerSettings broker_settings() = 0;
-  // Not older than half a second, or of a directory what is said about its refreshing.
+  // Not older than half a second, or a few seconds if leaders are slow to respond. A directory has its own schedule.
   virtual std::shared_ptr<const TopicTable> topics() = 0;
   virtual std::string cleanup_policy(const std::string& topic) = 0;
   // Errors: not_found.
@@ -136,6 +148,9 @@ class Source {
     local.is_remote = !local.log_end && placement().is_remote(partition);
     return local;
   }
+  virtual ReplicaStanding standing(const TopicPartition& /*partition*/) { return ReplicaStanding::authoritative; }
+  // Null only if every standing is `authoritative`.
+  virtual BrokerRequests* broker_requests() { return nullptr; }
   // What retention makes of its segments, oldest first; nothing where that is not known. No log is opened for it.
   virtual std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) = 0;
   virtual Result<std::vector<GroupFacts>> groups() = 0;

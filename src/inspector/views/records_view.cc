@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "inspector/views/views.h"
-
 namespace cordwood::inspector {
 
 Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset from, Offset end, ByteCount most_bytes,
@@ -59,7 +57,10 @@ Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset
         bytes.resize(static_cast<std::size_t>(info.size.value));
         bytes.resize(TRY(open->file->read_at(info.position, bytes)));
         walk.scanned += info.size;
-        if (static_cast<std::int64_t>(bytes.size()) < info.size.value) break;
+        if (static_cast<std::int64_t>(bytes.size()) < info.size.value) {
+          note(fmt::format("{}: the file ends inside the batch at position {}", open->name, info.position));
+          break;
+        }
         EntryAt entry{*open, info, bytes, {}};
         if (info.magic >= 2) entry.header = TRY(record::read_header(bytes));
         if (entry.header && !record::BatchView(bytes).crc_is_valid()) {
@@ -76,57 +77,6 @@ Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset
   }
   walk.complete = true;
   return walk;
-}
-
-Result<api::RecordPage> view_records(const PartitionAt& at, const api::RecordsQuery& query) {
-  constexpr ByteCount kMostBytes{64 * MiB};
-  const std::int64_t limit = query.limit.value_or(50);
-  if (limit < 1 || limit > 200) return Error{Errc::invalid, "limit: must be 1 to 200"};
-  const ExtentAt extent = TRY(extent_of(at));
-  const Offset from{query.offset};
-  if (from < Offset{0} || from > extent.log_end) {
-    return Error{Errc::out_of_range, fmt::format("offset {} is not in the log, which ends at {}", from, extent.log_end)};
-  }
-  api::RecordPage page;
-  if (from < extent.log_start)
-    page.says = fmt::format("Records below the log start offset ({}) have been deleted.", extent.log_start);
-  const Offset first = std::max(from, extent.log_start);
-  const AbortedTransactions aborted = AbortedTransactions::around(at, extent, first, extent.log_end);
-  std::optional<Offset> last_seen;
-  bool is_full = false;
-  std::string problem;
-  const EntryWalk walk = TRY(walk_log(at, extent, first, extent.log_end, kMostBytes, [&](const EntryAt& entry) {
-    RecordPlace place{entry.open.at.base, entry.info.position, entry.header && entry.header->is_control(), entry.header && aborted.covers(*entry.header)};
-    const auto walked = each_record(at, entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
-      if (record.record.offset < first) return record::Walk::go_on;
-      if (static_cast<std::int64_t>(page.rows.size()) == limit) {
-        is_full = true;
-        return record::Walk::stop;
-      }
-      page.rows.push_back(shown_record(at, record, place));
-      last_seen = record.record.offset;
-      return record::Walk::go_on;
-    });
-    if (!walked && problem.empty()) {
-      problem = fmt::format("{}: the records of the batch at position {} cannot be read: {}", entry.open.name, entry.info.position, walked.error().message());
-    }
-    return is_full ? record::Walk::stop : record::Walk::go_on;
-  }));
-  page.scanned_bytes = walk.scanned.value;
-  if (is_full) {
-    page.next = next(*last_seen).value;
-  } else if (!walk.complete && walk.next < extent.log_end) {
-    page.next = std::max(walk.next, first).value;
-    page.says = fmt::format("The scan stopped after {} bytes. Continue from offset {}.", walk.scanned, *page.next);
-  }
-  if (problem.empty()) problem = walk.problem;
-  if (!problem.empty()) page.says = (page.says ? *page.says + " " : std::string()) + problem + ".";
-  if (page.rows.empty() && !page.says) {
-    page.says = from == extent.log_end
-                    ? fmt::format("This is the end of the log. The next record will get offset {}.", extent.log_end)
-                    : std::string("There are no records from this offset onward, because compaction removed them.");
-  }
-  return page;
 }
 
 Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& extent, Offset offset) {

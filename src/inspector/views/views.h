@@ -26,7 +26,6 @@ Result<api::Partition> view_partition(const PartitionAt& at, const api::Partitio
 Result<api::SegmentMap> view_segment_map(const PartitionAt& at, const api::SegmentMapQuery& query, SegmentMaps& maps);
 Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& query);
 Result<api::IndexPage> view_index(const PartitionAt& at, const api::IndexQuery& query);
-Result<api::RecordPage> view_records(const PartitionAt& at, const api::RecordsQuery& query);
 Result<api::Lookup> view_lookup(const PartitionAt& at, const api::LookupQuery& query, const Clock& clock);
 Result<api::Retention> view_retention(const PartitionAt& at, const api::RetentionQuery& query, TimestampMs now);
 Result<api::Compaction> view_compaction(const PartitionAt& at, const api::CompactionQuery& query, TimestampMs now);

@@ -7,6 +7,8 @@
 #include <memory>
 #include <string>
 
+#include "inspector/reading/local_reader.h"
+#include "inspector/search/record_page.h"
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/segment_maps.h"
@@ -18,6 +20,11 @@
 
 namespace cordwood::inspector::views_test {
 namespace {
+
+Result<api::RecordPage> records_of(const PartitionAt& at, const api::RecordsQuery& query) {
+  const auto reader = TRY(open_local_reader(at, nullptr));
+  return view_records(*reader, query, ManualClock());
+}
 
 using storage::testing_support::append;
 using storage::testing_support::append_marker;
@@ -208,7 +215,7 @@ TEST(PartitionView, TellsOfTransactionsAndProducers) {
   EXPECT_EQ(map->cells.flags[1], kTransactionalCell | kAbortedCell);
   EXPECT_EQ(map->cells.flags[2], kTransactionalCell | kControlCell);
   EXPECT_EQ(map->cells.flags[3], kTransactionalCell);
-  const auto records = view_records(w.at, {"t", 0, 3, {}});
+  const auto records = records_of(w.at, {"t", 0, 3, {}});
   ASSERT_TRUE(records);
   ASSERT_EQ(records->rows.size(), 3U);
   EXPECT_TRUE(records->rows[0].aborted);
@@ -380,8 +387,8 @@ TEST(SegmentMapView, FlippedBytesInsideABatchAreMarked) {
   })) << of_files->damage.front().says;
   EXPECT_EQ(of_files->damage_checked, "Every batch, index and snapshot was checked.");
   // Whoever reads its records is told, and so is who asks for one of them; of the others nothing is said.
-  EXPECT_THAT(*view_records(w.at, {"t", 0, 15, {}})->says, HasSubstr("checksum mismatch"));
-  EXPECT_FALSE(view_records(w.at, {"t", 0, 18, {}})->says.has_value());
+  EXPECT_THAT(*records_of(w.at, {"t", 0, 15, {}})->says, HasSubstr("checksum mismatch"));
+  EXPECT_FALSE(records_of(w.at, {"t", 0, 18, {}})->says.has_value());
   const auto told = view_life(w.at, {"t", 0, 16}, kNow);
   EXPECT_TRUE(std::ranges::any_of(
       told->steps, [](const api::LifeStep& step) { return step.says.find("checksum mismatch") != std::string::npos; }));
@@ -540,7 +547,7 @@ TEST(RecordsView, PagesThroughTheLog) {
   api::RecordsQuery query{"t", 0, 0, 7};
   std::vector<std::int64_t> offsets;
   for (int pages = 0; pages < 100; ++pages) {
-    const auto page = view_records(w.at, query);
+    const auto page = records_of(w.at, query);
     ASSERT_TRUE(page) << page.error().message();
     for (const api::LogRecord& record : page->rows) offsets.push_back(record.offset);
     if (!page->next) break;
@@ -548,8 +555,8 @@ TEST(RecordsView, PagesThroughTheLog) {
   }
   ASSERT_EQ(offsets.size(), 60U);
   for (std::size_t i = 0; i < offsets.size(); ++i) EXPECT_EQ(offsets[i], static_cast<std::int64_t>(i));
-  EXPECT_EQ(view_records(w.at, {"t", 0, 61, {}}).error().code, Errc::out_of_range);
-  EXPECT_THAT(view_records(w.at, {"t", 0, 60, {}})->says.value_or(""), HasSubstr("This is the end of the log"));
+  EXPECT_EQ(records_of(w.at, {"t", 0, 61, {}}).error().code, Errc::out_of_range);
+  EXPECT_THAT(records_of(w.at, {"t", 0, 60, {}})->says.value_or(""), HasSubstr("This is the end of the log"));
 }
 
 // --- look-ups ---
@@ -799,7 +806,7 @@ void look_at_everything(const PartitionAt& at, const Clock& clock, std::int64_t&
   EXPECT_TRUE(view_compaction_keys(at, {"t", 0, {}}, kNow));
   api::RecordsQuery query{"t", 0, 0, 200};
   for (int pages = 0; pages < 50; ++pages) {
-    const auto page = view_records(at, query);
+    const auto page = records_of(at, query);
     ASSERT_TRUE(page) << page.error().message();
     records += static_cast<std::int64_t>(page->rows.size());
     if (!page->rows.empty() && pages == 0) {
@@ -807,7 +814,7 @@ void look_at_everything(const PartitionAt& at, const Clock& clock, std::int64_t&
       EXPECT_TRUE(life) << life.error().message();
     }
     if (!page->next) break;
-    ASSERT_GT(*page->next, query.offset);
+    ASSERT_GT(*page->next, *query.offset);
     query.offset = *page->next;
   }
   std::string json;
@@ -852,7 +859,7 @@ TEST(GoldenViews, LegacyEntriesAndInternalTopics) {
   io::MemFileSystem offsets(&clock);
   bool is_decoded = false;
   for (const PartitionAt& at : golden_partitions(offsets, "consumer-offsets")) {
-    const auto page = view_records(at, {"t", 0, 0, {}});
+    const auto page = records_of(at, {"t", 0, 0, {}});
     for (const api::LogRecord& record : page->rows) is_decoded = is_decoded || (record.value && record.value->decoded);
   }
   EXPECT_TRUE(is_decoded);
@@ -910,7 +917,7 @@ TEST(HostileViews, RandomBytesAsFiles) {
     }
     EXPECT_TRUE(view_retention(at, {}, kNow));
     EXPECT_TRUE(view_compaction_keys(at, {"t", 0, {}}, kNow));
-    const auto page = view_records(at, {"t", 0, 0, {}});
+    const auto page = records_of(at, {"t", 0, 0, {}});
     if (page) records += static_cast<std::int64_t>(page->rows.size());
     static_cast<void>(view_life(at, {"t", 0, 7}, kNow).has_value());
   }

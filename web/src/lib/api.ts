@@ -304,6 +304,41 @@ export interface Replication {
   limits: string | null;
 }
 
+/** A broker that has a replica of a partition, and therefore its segments and indexes. */
+export interface ReplicaHolder {
+  /** the node id */
+  broker: number;
+  /** the host of its first advertised listener; null if it is not registered */
+  host: string | null;
+  /** the address of its inspector, which is known only with `--brokers`; it never contains a token */
+  inspector_url: string | null;
+  /** whether it leads */
+  is_leader: boolean;
+  /** whether it is in the ISR */
+  in_sync: boolean;
+}
+
+export interface PartitionLocation {
+  /** whether the topic's name starts with two underscores */
+  internal: boolean;
+  /** the number of partitions that the topic has */
+  topic_partitions: number;
+  /** whether the partition's files are open here; if not, only the routes `records`, `replicas` and `location` work */
+  has_files: boolean;
+  /** the broker that serves the records; null if this broker's files do, and if there is a `problem` */
+  read_from: number | null;
+  /** the log start offset at the place where the records are read; null if there is a `problem` */
+  log_start: Long | null;
+  /** the last stable offset there */
+  last_stable: Long | null;
+  /** the high watermark there */
+  high_watermark: Long | null;
+  /** why the offsets are unknown, for example because the partition has no leader */
+  problem: string | null;
+  /** the brokers that have its files, in the order of the assignment */
+  holders: ReplicaHolder[];
+}
+
 export type ReplicaCondition =
   | 'intact' // no fault is known
   | 'repairing' // it is closed, and is being compared with the other replicas or copied from them
@@ -485,7 +520,7 @@ export interface TopicRow {
   internal: boolean;
   /** the number of partitions */
   partitions: number;
-  /** log end minus log start, summed over the partitions; an upper bound for a compacted topic */
+  /** log end minus log start, summed over all partitions, also those on other brokers; an upper bound for a compacted topic */
   records: Long;
   /** the total size of its .log files */
   size_bytes: number;
@@ -497,8 +532,10 @@ export interface TopicRow {
   bytes_per_second: number | null;
   /** partitions that are offline, loading, missing or known to be corrupt */
   problems: number;
-  /** partitions that have no replica here, and are left out of the records and the size */
+  /** partitions that have no replica here, and are left out of the size and the rates */
   remote_partitions: number;
+  /** partitions whose leader could not be asked, or that a directory lacks; unless it is 0, `records` is a lower bound */
+  uncounted_partitions: number;
 }
 
 export interface Setting {
@@ -577,6 +614,10 @@ export interface PartitionRow {
   follower_lag: Long | null;
   /** the state of the running broker's replica; null if no fault is known */
   condition: ReplicaCondition | null;
+  /** the leader that supplied the three offsets, because the replica here is absent, closed or out of sync; `log_end` then equals `high_watermark` */
+  offsets_from: number | null;
+  /** why that leader could not be asked; the offsets are then those of the local replica, or unknown if `log_end` is null */
+  offsets_problem: string | null;
 }
 
 export type FileKind =
@@ -884,9 +925,9 @@ export interface LogRecord {
   kind: RecordKind;
   /** whether it belongs to an aborted transaction, which read_committed consumers skip */
   aborted: boolean;
-  /** the base offset of the segment */
+  /** the base offset of the segment; -1 if the record is `remote` */
   segment: Long;
-  /** the position of its batch in the .log file */
+  /** the position of its batch in the .log file; -1 if the record is `remote` */
   position: number;
   /** its index in the batch, from 0 */
   index_in_batch: number;
@@ -900,6 +941,8 @@ export interface LogRecord {
   headers: RecordHeader[];
   /** the partition that murmur2 gives this key with the current number of partitions */
   partition_of_key: number | null;
+  /** whether it was fetched from another broker, so that its place in the files is unknown and the routes `batch` and `life` may not find it */
+  remote: boolean;
 }
 
 export interface Field {
@@ -993,7 +1036,7 @@ export interface IndexPage {
 }
 
 export interface RecordPage {
-  /** the requested page */
+  /** the requested page, always in ascending offset order */
   rows: LogRecord[];
   /** the `offset` of the next page; null at the end of the log */
   next: Long | null;
@@ -1001,6 +1044,16 @@ export interface RecordPage {
   scanned_bytes: number;
   /** why records are missing, if any are */
   says: string | null;
+  /** the `before` of the previous page; null at the start of the log */
+  previous: Long | null;
+  /** the log start offset */
+  log_start: Long;
+  /** the log end offset, or the high watermark if `read_from` is set */
+  log_end: Long;
+  /** the broker that the records were fetched from; null if they come from the local files */
+  read_from: number | null;
+  /** whether corruption or an out-of-sync replica may have hidden records; `says` then explains it */
+  incomplete: boolean;
 }
 
 /** The bytes around the first occurrence of the text that was searched for. */
@@ -1024,17 +1077,29 @@ export interface Match {
   excerpt: Excerpt | null;
 }
 
-/** The result of one step of a search or a follow. A step reads for about 50 ms, so `rows` may be empty although more matches follow. */
+/** A partition, or a part of one, that a search or a follow has not read. */
+export interface UnreadPart {
+  /** the partition number */
+  partition: number;
+  /** what was not read, and why */
+  reason: string;
+}
+
+export type SearchOrder =
+  | 'oldest' // from the log start on
+  | 'newest'; // from the end backwards, with the partitions merged by timestamp
+
+/** The result of one step of a search or a follow. A step reads for about 50 ms, or 200 ms in a cluster, so `rows` may be empty although more matches follow. */
 export interface MatchPage {
-  /** sorted by timestamp within this response; transaction markers are left out */
+  /** sorted by timestamp within this response, descending with the order `newest`; transaction markers are left out */
   rows: Match[];
-  /** pass it to get the next step; null when a search is complete */
+  /** pass it to get the next step; null when a search has ended, which may be `incomplete` */
   cursor: string | null;
-  /** whether this step reached the end of every partition */
+  /** search: whether it has ended and is not `incomplete`; follow: whether this step reached the end of every partition that it can read */
   caught_up: boolean;
   /** progress: the offsets covered by all steps so far */
   scanned_offsets: Long;
-  /** progress: the offsets to cover in total */
+  /** progress: the offsets to cover in total; greater than `scanned_offsets` while `incomplete` is set */
   total_offsets: Long;
   /** the bytes that this step read */
   scanned_bytes: number;
@@ -1044,8 +1109,16 @@ export interface MatchPage {
   skipped_offsets: Long;
   /** follow: offsets that an open transaction holds back */
   waiting_offsets: Long;
-  /** up to 10 partitions or batches that this step could not read */
+  /** the first 10 entries of `unread` and `retrying`, as text */
   warnings: string[];
+  /** whether `unread` or `retrying` has entries, so that matches may be missing */
+  incomplete: boolean;
+  /** the first 100 parts that this or any earlier step has given up: corrupt, leaderless, denied, unreachable or not in the directory */
+  unread: UnreadPart[];
+  /** the number of such parts */
+  unread_total: number;
+  /** up to 100 partitions that cannot be read at the moment; a search gives them up after 15 seconds, and a follow keeps trying */
+  retrying: UnreadPart[];
 }
 
 export type LookupStepKind =
@@ -2187,6 +2260,17 @@ export interface ReplicationQuery {
 export const replication = (query: ReplicationQuery, signal?: AbortSignal): Promise<Replication> =>
   get<Replication>(address('/api/v1/topics/{topic}/partitions/{partition}/replicas', ['topic', 'partition'], { ...query }), signal);
 
+export interface LocationQuery {
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+}
+
+/** Shows a partition's offsets and the brokers that have its files, also if this broker has no replica of it. */
+export const location = (query: LocationQuery, signal?: AbortSignal): Promise<PartitionLocation> =>
+  get<PartitionLocation>(address('/api/v1/topics/{topic}/partitions/{partition}/location', ['topic', 'partition'], { ...query }), signal);
+
 export interface IntegrityQuery {
   /** the number of rows to skip */
   from?: number;
@@ -2305,13 +2389,15 @@ export interface RecordsQuery {
   topic: string;
   /** the partition number */
   partition: number;
-  /** the first offset to read */
-  offset: Long;
+  /** the first offset to read; required unless `before` is given */
+  offset?: Long;
   /** the maximum number of records, 1 to 200 (default 50) */
   limit?: number;
+  /** return the last `limit` records below this offset; any value beyond the end gives the newest records */
+  before?: Long;
 }
 
-/** Reads records in offset order. */
+/** Reads records in offset order, from the partition's leader unless this broker has an in-sync replica. A page that took too long to fill is short or empty, and has a `next` or `previous`. */
 export const records = (query: RecordsQuery, signal?: AbortSignal): Promise<RecordPage> =>
   get<RecordPage>(address('/api/v1/topics/{topic}/partitions/{partition}/records', ['topic', 'partition'], { ...query }), signal);
 
@@ -2334,9 +2420,11 @@ export interface SearchQuery {
   cursor?: string;
   /** the maximum number of rows, 1 to 200 (default 50) */
   limit?: number;
+  /** where the search starts (default `oldest`) */
+  order?: SearchOrder;
 }
 
-/** Searches all partitions of a topic, oldest records first. Repeat the request with the returned cursor until that is null. To cancel, stop sending requests. */
+/** Searches all partitions of a topic, also those on other brokers. Repeat the request with the returned cursor until that is null. To cancel, stop sending requests. */
 export const search = (query: SearchQuery, signal?: AbortSignal): Promise<MatchPage> =>
   get<MatchPage>(address('/api/v1/topics/{topic}/search', ['topic'], { ...query }), signal);
 
@@ -2357,7 +2445,7 @@ export interface FollowQuery {
   limit?: number;
 }
 
-/** Follows all partitions of a topic, starting with its newest 20 offsets. Repeat the request with the returned cursor to get new records, up to the last stable offset. */
+/** Follows all partitions of a topic, starting with its 20 newest records, or with a filter the newest matches in its last 32 MiB. Repeat the request with the returned cursor to get new records, up to the last stable offset. */
 export const follow = (query: FollowQuery, signal?: AbortSignal): Promise<MatchPage> =>
   get<MatchPage>(address('/api/v1/topics/{topic}/follow', ['topic'], { ...query }), signal);
 

@@ -26,6 +26,10 @@ function topic(perStep: number, asked: (string | undefined)[] = []): Step {
       scanned_bytes: 1,
       skipped_offsets: '2',
       warnings: ['the same each time'],
+      incomplete: false,
+      unread: [],
+      unread_total: 0,
+      retrying: [],
     };
     return page;
   };

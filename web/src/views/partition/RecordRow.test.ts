@@ -27,6 +27,7 @@ const recordOf = (key: Bytes, value: Bytes): LogRecord => ({
   value,
   headers: [{ key: 'h\u202e', value: null }],
   partition_of_key: 35,
+  remote: false,
 });
 const plain = { form: 'text', life: '/', batch: null, keyed: false } as const;
 
