@@ -19,8 +19,8 @@ COMPLETION_PATHS = {
     "zsh": "usr/share/zsh/vendor-completions/_cordwood",
     "fish": "usr/share/fish/vendor_completions.d/cordwood.fish",
 }
-# Only the binary links these. A program that embeds the library chooses its own allocator.
-BINARY_ONLY_PACKAGES = {"libjemalloc-dev"}
+# Only the binary links these. A program that embeds the library chooses its own allocator, and decodes no records.
+BINARY_ONLY_PACKAGES = {"libjemalloc-dev", "libprotobuf-dev"}
 
 
 def build_debs(payload: Payload, settings: Settings) -> list[Path]:

@@ -98,7 +98,7 @@ def test_debug_symbols_are_found_beside_the_binary(tarball):
 def test_notices_name_the_code_in_the_binary(tarball):
     notices = (tarball / "THIRD-PARTY-NOTICES.txt").read_text()
     contents = notices.partition("=====")[0]
-    libraries = ("boost", "cjose", "fmt", "jansson", "re2", "ssl", "stdc++", "xxhash")
+    libraries = ("boost", "cjose", "fmt", "jansson", "protobuf", "re2", "ssl", "stdc++", "xxhash")
     for name in (*libraries, "libdeflate", "lz4", "snappy", "zlib", "zstd", "Apache-2.0"):
         assert name in contents
     assert "gtest" not in contents and "Boost Software License" in notices
@@ -162,7 +162,7 @@ def test_dev_package_has_the_library_and_its_dependencies(packages):
     (boost,) = re.findall(r"libboost([\d.]+)-dev", " ".join(depends))
     assert {f"libboost-json{boost}-dev", "libfmt-dev", "libssl-dev", "libzstd-dev"} <= depends
     assert {"libcjose-dev", "libdeflate-dev", "libjansson-dev"} <= depends
-    assert not {"libgtest-dev", "libjemalloc-dev"} & depends
+    assert not {"libgtest-dev", "libjemalloc-dev", "libprotobuf-dev"} & depends
 
 
 def test_systemd_accepts_the_unit_and_rates_it_as_hardened(deb, tmp_path):
