@@ -17,8 +17,11 @@ struct ChosenPartitions {
   bool are_readable() const { return std::ranges::all_of(partitions, &PartitionOnDisk::is_readable); }
 };
 
+// Like open_data_directory(), but `dirs` may also be the backup of one broker. Errors: also those of read_manifest().
+Result<DataDirectory> open_directory_or_backup(io::FileSystem& fs, const std::string& dirs);
+
 // `words` holds a directory, then topics or partitions. Prints warnings to stderr, prefixed with `command`.
-// Errors: those of open_data_directory() and choose_to_read().
+// Errors: those of open_directory_or_backup() and choose_to_read().
 Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view command,
                                      const std::vector<std::string>& words);
 

@@ -28,7 +28,7 @@ constexpr cli::OptionSpec kStatOptions[] = {
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kStatPositionals[] = {
-    {.name = "DIR", .help = "log directory, comma-separated list of them, or partition directory"},
+    {.name = "DIR", .help = "log directory, comma-separated list of them, partition directory, or backup"},
     {.name = "TOPIC", .help = "topic name, prefix followed by *, or TOPIC:PARTITION (default: all topics except the "
                               "metadata log)", .required = false, .repeatable = true},
 };
@@ -453,7 +453,7 @@ extern const cli::Command stat_command{
     .summary = "show statistics on records, keys, compression, producers and timestamps",
     .details = "Live bytes belong to the latest record of each key. Superseded bytes belong to older records and to "
                "aborted transactions, and a complete compaction would remove them.\n"
-               "Empty partitions are not shown.",
+               "Empty partitions are not shown. Partitions that are not in the directory are named on stderr.",
     .grammar = &kStatGrammar,
     .run = run_stat,
 };
