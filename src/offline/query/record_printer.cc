@@ -1,5 +1,7 @@
 #include "offline/query/record_printer.h"
 
+#include <variant>
+
 #include "command/spreadsheet.h"
 #include "datadir/internal_records.h"
 #include "record/control_record.h"
@@ -50,6 +52,47 @@ void json_bytes(JsonLine& line, std::string_view name, ByteForm form, std::optio
   line.text(name, text);
 }
 
+// Returns the decoded text if there is one, and otherwise the stored bytes.
+std::optional<BytesView> shown_bytes(const DecodedPart* part, std::optional<BytesView> stored) {
+  return part != nullptr && part->outcome.has_value() ? as_bytes(part->text) : stored;
+}
+
+// A decoded string stays a string, even if it looks like JSON.
+ByteForm shown_form(const DecodedPart* part, ByteForm form) {
+  return part != nullptr && part->outcome.has_value() ? ByteForm::text : form;
+}
+
+void text_part(std::string& out, std::string_view name, ByteForm form, const DecodedPart* part,
+               std::optional<BytesView> stored) {
+  out.append(" ").append(name).append("=");
+  if (part != nullptr && part->is_json) {
+    out += part->text;
+  } else {
+    append_bytes(out, shown_form(part, form), shown_bytes(part, stored));
+  }
+  if (part == nullptr || !part->is_undecoded) return;
+  out.append(" ").append(name).append("_error=");
+  append_json_string(out, part->outcome.reason);
+}
+
+void json_part(JsonLine& line, std::string_view name, ByteForm form, const DecodedPart* part,
+               std::optional<BytesView> stored) {
+  if (part != nullptr && part->is_json) {
+    line.raw(name, part->text);
+  } else {
+    json_bytes(line, name, shown_form(part, form), shown_bytes(part, stored));
+  }
+  if (part == nullptr) return;
+  if (const std::optional<decoding::SchemaId>& id = part->outcome.schema_id) {
+    if (const std::int32_t* number = std::get_if<std::int32_t>(&*id)) {
+      line.number(fmt::format("{}_schema_id", name), *number);
+    } else {
+      line.text(fmt::format("{}_schema_guid", name), decoding::schema_id_text(*id));
+    }
+  }
+  if (part->is_undecoded) line.text(fmt::format("{}_error", name), part->outcome.reason);
+}
+
 std::string control_name(const record::RecordView& record) {
   const auto key = record::parse_control_key(record.key.value_or(BytesView()));
   return key ? record::to_string(key->type) : "unreadable";
@@ -86,18 +129,18 @@ bool csv_bytes(std::string& out, const PrintSettings& settings, ByteForm form, s
 
 CsvLimits print_csv(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
                     const record::BatchHeader* batch, const record::RecordView& record,
-                    const std::optional<std::string>& decoded) {
+                    const std::optional<std::string>& decoded, DecodedParts parts) {
   CsvLimits limits{.has_headers = !record.headers.empty()};
   csv_text(out, settings, partition.topic);
   fmt::format_to(std::back_inserter(out), ",{},{},{},", partition.partition, record.offset, record.timestamp);
   if (batch != nullptr && batch->has_producer_id()) fmt::format_to(std::back_inserter(out), "{}", batch->producer_id);
   out += ',';
-  limits.has_binary_key = csv_bytes(out, settings, settings.keys, record.key);
+  limits.has_binary_key = csv_bytes(out, settings, settings.keys, shown_bytes(parts.key, record.key));
   out += ',';
   if (decoded) {
     csv_text(out, settings, *decoded);
   } else {
-    limits.has_binary_value = csv_bytes(out, settings, settings.values, record.value);
+    limits.has_binary_value = csv_bytes(out, settings, settings.values, shown_bytes(parts.value, record.value));
   }
   out += '\n';
   return limits;
@@ -105,7 +148,7 @@ CsvLimits print_csv(std::string& out, const PrintSettings& settings, const Topic
 
 void print_text(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
                 const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome,
-                const std::optional<std::string>& decoded) {
+                const std::optional<std::string>& decoded, DecodedParts parts) {
   fmt::format_to(std::back_inserter(out), "{}@{}", partition.to_string(), record.offset);
   out += ' ';
   out += record.timestamp == kNoTimestamp ? "no-time" : storage::describe_time(record.timestamp);
@@ -129,16 +172,14 @@ void print_text(std::string& out, const PrintSettings& settings, const TopicPart
     out += ' ' + *decoded + '\n';
     return;
   }
-  out += " key=";
-  append_bytes(out, settings.keys, record.key);
-  out += " value=";
-  append_bytes(out, settings.values, record.value);
+  text_part(out, "key", settings.keys, parts.key, record.key);
+  text_part(out, "value", settings.values, parts.value, record.value);
   out += '\n';
 }
 
 void print_json(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
                 const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome,
-                const std::optional<std::string>& decoded) {
+                const std::optional<std::string>& decoded, DecodedParts parts) {
   JsonLine line(out);
   line.text("topic", partition.topic).number("partition", partition.partition.value).number("offset", record.offset.value);
   line.number("timestamp_ms", record.timestamp.value);
@@ -172,8 +213,8 @@ void print_json(std::string& out, const PrintSettings& settings, const TopicPart
   if (decoded) {
     line.raw("record", *decoded);
   } else {
-    json_bytes(line, "key", settings.keys, record.key);
-    json_bytes(line, "value", settings.values, record.value);
+    json_part(line, "key", settings.keys, parts.key, record.key);
+    json_part(line, "value", settings.values, parts.value, record.value);
   }
   line.end();
 }
@@ -183,7 +224,8 @@ void print_json(std::string& out, const PrintSettings& settings, const TopicPart
 std::string_view csv_heading() { return "topic,partition,offset,timestamp_ms,producer_id,key,value\n"; }
 
 CsvLimits print_record(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
-                       const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome) {
+                       const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome,
+                       DecodedParts parts) {
   const bool control = batch != nullptr && batch->is_control();
   std::optional<std::string> decoded;
   if (settings.decode_internal && !control && settings.form != RecordForm::raw) {
@@ -191,18 +233,18 @@ CsvLimits print_record(std::string& out, const PrintSettings& settings, const To
   }
   switch (settings.form) {
     case RecordForm::text:
-      print_text(out, settings, partition, batch, record, outcome, decoded);
+      print_text(out, settings, partition, batch, record, outcome, decoded, parts);
       break;
     case RecordForm::json:
-      print_json(out, settings, partition, batch, record, outcome, decoded);
+      print_json(out, settings, partition, batch, record, outcome, decoded, parts);
       break;
     case RecordForm::csv:
-      return print_csv(out, settings, partition, batch, record, decoded);
+      return print_csv(out, settings, partition, batch, record, decoded, parts);
     case RecordForm::raw:
-      if (record.value && settings.for_terminal) {
-        append_for_terminal(out, as_text(*record.value));
-      } else if (record.value) {
-        out += as_text(*record.value);
+      if (const auto value = shown_bytes(parts.value, record.value); value && settings.for_terminal) {
+        append_for_terminal(out, as_text(*value));
+      } else if (value) {
+        out += as_text(*value);
       }
       out += '\n';
       break;

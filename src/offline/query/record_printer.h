@@ -6,6 +6,7 @@
 #include "base/types.h"
 #include "datadir/rendering.h"
 #include "datadir/transaction_outcomes.h"
+#include "offline/query/decoded_search.h"
 #include "record/batch.h"
 #include "record/record.h"
 
@@ -30,9 +31,16 @@ struct CsvLimits {
   bool has_headers = false;
 };
 
+// Null for a part that is to be printed as it is stored.
+struct DecodedParts {
+  const DecodedPart* key = nullptr;
+  const DecodedPart* value = nullptr;
+};
+
 std::string_view csv_heading();
 // `batch` is null for messages of the formats before batches.
 CsvLimits print_record(std::string& out, const PrintSettings& settings, const TopicPartition& partition,
-                       const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome);
+                       const record::BatchHeader* batch, const record::RecordView& record, TransactionOutcome outcome,
+                       DecodedParts parts);
 
 }  // namespace cordwood::offline
