@@ -30,13 +30,17 @@ constexpr OptionSpec kConsumerOptions[] = {
     {"consumer-property", "KEY=VALUE", "deprecated; use --command-property", 0, {}, true},
     {"consumer.config", "FILE", "deprecated; use --command-config"},
     {"enable-systest-events", {}, "print a line when the consumer shuts down"},
-    {"formatter", "CLASS", "formatter that prints each record", 0, kDefaultFormatter},
+    {"formatter", "CLASS",
+     "formatter that prints each record; decode prints Avro, Protobuf and JSON Schema records as JSON", 0,
+     kDefaultFormatter},
     {"formatter-config", "FILE", "file with formatter properties"},
     {"formatter-property",
      "KEY=VALUE",
      "set a formatter property: print.timestamp, print.partition, print.offset, print.delivery, print.epoch, "
      "print.headers, print.key, print.value, key.separator, line.separator, headers.separator, null.literal, "
-     "key.deserializer, value.deserializer or headers.deserializer",
+     "key.deserializer, value.deserializer or headers.deserializer. With --formatter decode, also "
+     "schema.registry.url, basic.auth.user.info, schemas.topic, value.schema.file, value.message, key.format "
+     "and print.schema.ids",
      0,
      {},
      true},
@@ -377,6 +381,7 @@ int run_console_consumer(const Command&, const Words& words, Session& session) {
   auto timeout = words_of.long_value("timeout-ms");
   if (!timeout)
     return fail_consumer(session, mistake_in_java(timeout.error(), words_of.values("timeout-ms").front()));
+  settings.formatter->use_cluster(*cluster);
   ConsumerLog log(session, cluster->client_id, options->group.group_id);
   client::Consumer consumer(*std::move(cluster), *std::move(options), session.clock, session.random, log);
   if (settings.partition) {

@@ -31,14 +31,16 @@ constexpr OptionSpec kShareConsumerOptions[] = {
     {.name = "reject-message-on-error", .help = "reject records that cannot be printed instead of exiting"},
     {.name = "formatter",
      .argument = "CLASS",
-     .help = "formatter that prints each record",
+     .help = "formatter that prints each record; decode prints Avro, Protobuf and JSON Schema records as JSON",
      .default_text = kDefaultFormatter},
     {.name = "formatter-config", .argument = "FILE", .help = "file with formatter properties"},
     {.name = "formatter-property",
      .argument = "KEY=VALUE",
      .help = "set a formatter property: print.timestamp, print.partition, print.offset, print.delivery, print.epoch, "
              "print.headers, print.key, print.value, key.separator, line.separator, headers.separator, null.literal, "
-             "key.deserializer, value.deserializer or headers.deserializer",
+             "key.deserializer, value.deserializer or headers.deserializer. With --formatter decode, also "
+             "schema.registry.url, basic.auth.user.info, schemas.topic, value.schema.file, value.message, key.format "
+             "and print.schema.ids",
      .repeatable = true},
     {.name = "key-deserializer", .argument = "CLASS", .help = "deserializer for keys"},
     {.name = "value-deserializer", .argument = "CLASS", .help = "deserializer for values"},
@@ -210,6 +212,7 @@ Tried<void> consume_shared_records(const Options& options, Properties properties
   if (max_messages && max_messages->value_or(-1) != -1) settings.consumer.max_records = max_messages->value_or(0);
   const std::optional<std::int64_t> max_records = settings.consumer.max_records;
 
+  formatter.use_cluster(settings.cluster);
   ShareClient client(std::move(settings), topic, session);
   ShareRecordPrinter printer(options, client.consumer, formatter, session);
   const auto timeout = timeout_ms < 0 ? std::nullopt : std::optional(DurationMs{timeout_ms});

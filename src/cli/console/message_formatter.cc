@@ -5,12 +5,15 @@
 
 #include <algorithm>
 #include <bit>
+#include <charconv>
+#include <variant>
 
 #include "base/text/base64.h"
 #include "base/text/strings.h"
 #include "broker/groups/group_records.h"
 #include "broker/transactions/transaction_records.h"
 #include "cli/console/coordinator_formatter.h"
+#include "cli/console/formatter_decoder.h"
 #include "command/java_text.h"
 #include "protocol/wire.h"
 
@@ -59,6 +62,25 @@ std::optional<FormatMistake> append_boolean(BytesView bytes, std::string& to) {
   return {};
 }
 
+// Like Java's UUID.fromString(), this pads a short group and drops the first digits of a long one.
+std::optional<FormatMistake> append_uuid(BytesView bytes, std::string& to) {
+  constexpr std::size_t kMaxSize = 36;
+  constexpr std::size_t kDigits[] = {8, 4, 4, 4, 12};
+  const auto malformed = [] { return FormatMistake{std::string(kSerializationException), "Error parsing data into UUID"}; };
+  if (bytes.size() > kMaxSize) return malformed();
+  const std::vector<std::string_view> pieces = split_at(as_text(bytes), '-');
+  if (pieces.size() != std::size(kDigits)) return malformed();
+  for (std::size_t i = 0; i < pieces.size(); ++i) {
+    const char* end = pieces[i].data() + pieces[i].size();
+    std::int64_t number = 0;
+    const auto parsed = std::from_chars(pieces[i].data(), end, number, 16);
+    if (parsed.ec != std::errc() || parsed.ptr != end) return malformed();
+    const std::int64_t mask = (std::int64_t{1} << (4 * kDigits[i])) - 1;
+    to += fmt::format("{}{:0{}x}", i == 0 ? "" : "-", number & mask, kDigits[i]);
+  }
+  return {};
+}
+
 // Printable ASCII as it is, everything else as \xNN.
 std::optional<FormatMistake> append_bytes(BytesView bytes, std::string& to) {
   for (std::byte byte : bytes) {
@@ -92,8 +114,12 @@ Result<void> read_deserializer(const Properties& properties, std::string_view ke
 
 class DefaultFormatter final : public MessageFormatter {
  public:
-  static Result<std::unique_ptr<MessageFormatter>> make(const Properties& properties) {
+  static Result<std::unique_ptr<MessageFormatter>> make(const Properties& properties,
+                                                        std::unique_ptr<FormatterDecoder> decoder = nullptr) {
     auto formatter = std::make_unique<DefaultFormatter>();
+    formatter->decoder_ = std::move(decoder);
+    formatter->schema_ids_ = is_set(properties, "print.schema.ids", false);
+    formatter->schema_id_separator_ = property(properties, "schema.id.separator", formatter->schema_id_separator_);
     formatter->timestamp_ = is_set(properties, "print.timestamp", false);
     formatter->key_ = is_set(properties, "print.key", false);
     formatter->offset_ = is_set(properties, "print.offset", false);
@@ -152,17 +178,37 @@ class DefaultFormatter final : public MessageFormatter {
       separate();
     }
     if (key_) {
-      if (auto mistake = write_field(key_deserializer_, record.key, out)) return mistake;
+      if (auto mistake = write_part(consumed, decoding::Part::key, out)) return mistake;
       separate();
     }
     if (value_) {
-      if (auto mistake = write_field(value_deserializer_, record.value, out)) return mistake;
+      if (auto mistake = write_part(consumed, decoding::Part::value, out)) return mistake;
       out.write(line_separator_);
     }
     return {};
   }
 
+  void use_cluster(const client::ClusterOptions& cluster) override {
+    if (decoder_) decoder_->use_cluster(cluster);
+  }
+
  private:
+  // As in Confluent's formatters, a deserializer replaces decoding, and is not applied to a null.
+  std::optional<FormatMistake> write_part(const client::ConsumedRecord& consumed, decoding::Part part, Output& out) {
+    const bool is_key = part == decoding::Part::key;
+    const std::optional<Deserializer>& deserializer = is_key ? key_deserializer_ : value_deserializer_;
+    const std::optional<BytesView>& stored = is_key ? consumed.record.key : consumed.record.value;
+    if (!decoder_) return write_field(deserializer, stored, out);
+    if (deserializer) return write_field(stored ? deserializer : std::nullopt, stored, out);
+    const FormatterDecoder::Decoded& decoded = decoder_->decode(consumed, part);
+    out.write(decoded.json.empty() ? stored.value_or(as_bytes(null_literal_)) : as_bytes(decoded.json));
+    if (schema_ids_) {
+      out.write(schema_id_separator_);
+      out.write(decoded.schema_id ? decoding::schema_id_text(*decoded.schema_id) : null_literal_);
+    }
+    return {};
+  }
+
   // A null is printed by its literal, and what Java does with it comes first: the literal itself is deserialized.
   std::optional<FormatMistake> write_field(const std::optional<Deserializer>& deserializer, const std::optional<BytesView>& field,
                                            Output& out) {
@@ -193,13 +239,18 @@ class DefaultFormatter final : public MessageFormatter {
   std::optional<Deserializer> key_deserializer_;
   std::optional<Deserializer> value_deserializer_;
   std::optional<Deserializer> headers_deserializer_;
+  std::unique_ptr<FormatterDecoder> decoder_;  // null in Kafka's own formatter
+  bool schema_ids_ = false;
+  std::string schema_id_separator_ = "\t";
   std::string text_;
 };
 
 class JsonFormatter final : public MessageFormatter {
  public:
-  static Result<std::unique_ptr<MessageFormatter>> make(const Properties& properties) {
+  static Result<std::unique_ptr<MessageFormatter>> make(const Properties& properties,
+                                                        std::unique_ptr<FormatterDecoder> decoder = nullptr) {
     auto formatter = std::make_unique<JsonFormatter>();
+    formatter->decoder_ = std::move(decoder);
     TRY(read_deserializer(properties, "key.deserializer", formatter->key_deserializer_));
     TRY(read_deserializer(properties, "value.deserializer", formatter->value_deserializer_));
     return std::unique_ptr<MessageFormatter>(std::move(formatter));
@@ -220,14 +271,42 @@ class JsonFormatter final : public MessageFormatter {
     }
     line_ += ']';
     if (consumed.delivery_count) fmt::format_to(std::back_inserter(line_), ",\"deliveryCount\":{}", *consumed.delivery_count);
-    if (auto mistake = append_field("key", record.key, key_deserializer_)) return mistake;
-    if (auto mistake = append_field("value", record.value, value_deserializer_)) return mistake;
+    if (auto mistake = append_part(consumed, decoding::Part::key)) return mistake;
+    if (auto mistake = append_part(consumed, decoding::Part::value)) return mistake;
     line_ += "}\n";
     out.write(line_);
     return {};
   }
 
+  void use_cluster(const client::ClusterOptions& cluster) override {
+    if (decoder_) decoder_->use_cluster(cluster);
+  }
+
  private:
+  std::optional<FormatMistake> append_part(const client::ConsumedRecord& consumed, decoding::Part part) {
+    const bool is_key = part == decoding::Part::key;
+    const std::optional<Deserializer>& deserializer = is_key ? key_deserializer_ : value_deserializer_;
+    const std::optional<BytesView>& stored = is_key ? consumed.record.key : consumed.record.value;
+    const std::string_view name = decoding::part_name(part);
+    if (!decoder_ || deserializer) return append_field(name, stored, deserializer);
+    const FormatterDecoder::Decoded& decoded = decoder_->decode(consumed, part);
+    if (decoded.json.empty()) {
+      (void)append_field(name, stored, {});
+    } else {
+      line_ += fmt::format(",\"{}\":{}", name, decoded.json);
+    }
+    if (decoded.schema_id) {
+      const std::string id = decoding::schema_id_text(*decoded.schema_id);
+      line_ += std::holds_alternative<Uuid>(*decoded.schema_id) ? fmt::format(",\"{}_schema_guid\":\"{}\"", name, id)
+                                                                : fmt::format(",\"{}_schema_id\":{}", name, id);
+    }
+    if (!decoded.error.empty()) {
+      line_ += fmt::format(",\"{}_error\":", name);
+      append_jackson_string(line_, repaired_utf8(decoded.error));
+    }
+    return {};
+  }
+
   std::optional<FormatMistake> append_field(std::string_view name, const std::optional<BytesView>& field, const std::optional<Deserializer>& deserializer) {
     if (!field) {
       line_ += fmt::format(",\"{}\":null", name);
@@ -249,6 +328,7 @@ class JsonFormatter final : public MessageFormatter {
 
   std::optional<Deserializer> key_deserializer_;
   std::optional<Deserializer> value_deserializer_;
+  std::unique_ptr<FormatterDecoder> decoder_;  // may be null
   std::string line_;
   std::string text_;
 };
@@ -402,6 +482,7 @@ std::optional<Deserializer> Deserializer::of(std::string_view java_class) {
   if (name == "FloatDeserializer") return Deserializer(append_float);
   if (name == "DoubleDeserializer") return Deserializer(append_double);
   if (name == "BooleanDeserializer") return Deserializer(append_boolean);
+  if (name == "UUIDDeserializer") return Deserializer(append_uuid);
   if (name == "BytesDeserializer" || name == "ByteArrayDeserializer") return Deserializer(append_bytes);
   if (name == "ByteBufferDeserializer") return Deserializer(append_buffer);
   return {};
@@ -433,8 +514,14 @@ Result<std::unique_ptr<MessageFormatter>> make_chosen_formatter(const Options& o
     session.err.print("java.lang.ClassNotFoundException: {}\n", name);
     properties.emplace_back(key, "");
   }
+  const std::string name = options.has("formatter") ? options.values("formatter").back() : std::string(kDefaultFormatter);
+  if (is_decoding_formatter(name)) {
+    std::unique_ptr<FormatterDecoder> decoder = TRY(FormatterDecoder::open(properties, session));
+    if (options.has("json")) return JsonFormatter::make(properties, std::move(decoder));
+    return DefaultFormatter::make(properties, std::move(decoder));
+  }
   if (options.has("json")) return make_json_formatter(properties);
-  return make_formatter(options.has("formatter") ? options.values("formatter").back() : std::string(kDefaultFormatter), properties);
+  return make_formatter(name, properties);
 }
 
 }  // namespace cordwood::cli

@@ -26,6 +26,8 @@ class MessageFormatter {
   virtual ~MessageFormatter() = default;
   // Prints the record. On a mistake what was printed before it stays.
   virtual std::optional<FormatMistake> write(const client::ConsumedRecord& record, Output& out) = 0;
+  // The command calls this before the first record, so that a formatter can read schemas with the same settings.
+  virtual void use_cluster(const client::ClusterOptions& /*cluster*/) {}
 };
 
 // Makes bytes readable: "org.apache.kafka.common.serialization.LongDeserializer" and its like.
@@ -53,7 +55,7 @@ Result<std::unique_ptr<MessageFormatter>> make_formatter(std::string_view java_c
 Result<std::unique_ptr<MessageFormatter>> make_json_formatter(const Properties& properties);
 
 // The formatter that --formatter or --json selects. As in Kafka, an unknown deserializer is logged, and the bytes are then
-// printed as they are.
+// printed as they are. A formatter that decodes (formatter_decoder.h) has the layout of the default one, or of --json.
 Result<std::unique_ptr<MessageFormatter>> make_chosen_formatter(const Options& options, Properties properties,
                                                                 Session& session);
 
