@@ -1,7 +1,6 @@
 // A source of registered schemas: a registry, or the topic in which a registry keeps them.
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <memory>
 #include <string>

@@ -29,7 +29,7 @@ class FieldFilter {
   bool empty() const { return conditions_ == nullptr; }
 
   // Plain text and null have no fields, so they do not match. Other bytes that cannot be decoded are undecodable.
-  // It allocates no memory for a record that has its schema, unless it compares a time, a decimal or bytes.
+  // Avro with its schema needs no allocation, unless the compared field is a time, a decimal or bytes.
   SearchOutcome match(DecoderSession& session, const RecordData& record) const;
 
  private:
