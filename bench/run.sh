@@ -4,6 +4,7 @@
 #   bench/run.sh broker [STEP...] [OPTIONS]  one broker over the network, beside Kafka, kfake and a bare server
 #   bench/run.sh metadata [OPTIONS]          metadata changes as the metadata grows, and a failover
 #   bench/run.sh offline|console [OPTIONS]   the commands: tools on files; the console producer and consumer
+#   bench/run.sh decode [OPTIONS]            find with a field filter on Avro, beside a Java consumer
 #   bench/run.sh inspector [OPTIONS]         the inspector: how long it takes to show much, and what it costs the broker
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
 #   bench/run.sh replication [OPTIONS]       three brokers: acks=all, follower catch-up and restarts
@@ -11,7 +12,7 @@
 #   bench/run.sh security [OPTIONS]          the cost of ACLs, over the network
 #   bench/run.sh sharing [OPTIONS]           the locks and cache lines that event loops share
 #   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
-# CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars.
+# CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars, and CORDWOOD_AVRO_LIBS that of Apache Avro's.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 cmake --preset bench >/dev/null
@@ -42,7 +43,7 @@ case ${1:-} in
     ninja -C build/bench bench/sharing_trace >/dev/null
     exec python3 bench/sharing/analyze.py "${@:2}"
     ;;
-  inspector | fixture | sizing | metadata)
+  inspector | fixture | sizing | metadata | decode)
     ninja -C build/bench cordwood >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1.py" "${@:2}"
     ;;

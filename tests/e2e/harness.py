@@ -3,7 +3,7 @@
 Cordwood and Apache Kafka have the same interface, so a test can run against either. Both are a processes.Process, which
 fails the test if a broker crashes or leaks.
 Environment: CORDWOOD_BINARY (the broker), CORDWOOD_RELEASE_BINARY (a broker without sanitizers), CORDWOOD_KAFKA_LIBS
-(Apache Kafka's jars), CORDWOOD_VENV, CORDWOOD_NODE.
+(Apache Kafka's jars), CORDWOOD_AVRO_LIBS (Apache Avro's jars), CORDWOOD_VENV, CORDWOOD_NODE.
 """
 import contextlib
 import os
@@ -39,6 +39,13 @@ def kafka_libs():
     libs = os.environ.get("CORDWOOD_KAFKA_LIBS", os.path.join(ROOT, "build/tools/kafka-libs"))
     if not os.path.isdir(libs):
         sys.exit(f"no Apache Kafka in {libs}: run ./dev test, or set CORDWOOD_KAFKA_LIBS")
+    return libs
+
+
+def avro_libs():
+    libs = os.environ.get("CORDWOOD_AVRO_LIBS", os.path.join(ROOT, "build/tools/avro-libs"))
+    if not os.path.isdir(libs):
+        sys.exit(f"no Apache Avro in {libs}: run ./dev test, or set CORDWOOD_AVRO_LIBS")
     return libs
 
 

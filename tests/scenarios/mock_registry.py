@@ -49,6 +49,11 @@ def _content_of(version):
     return {name: version[name] for name in CONTENT if name in version}
 
 
+def _topic_record(version):
+    key = {"keytype": "SCHEMA", "subject": version["subject"], "version": version["version"], "magic": 1}
+    return json.dumps(key).encode(), json.dumps(version).encode()
+
+
 class MockRegistry:
     """`versions` has the values of the records in _schemas, and `requests` the method and path of each request."""
 
@@ -88,6 +93,10 @@ class MockRegistry:
         """Returns the schema's id. A reference is a dict with `name`, `subject` and `version`."""
         return self._register(subject, _content(schema, schema_type, references))["id"]
 
+    def topic_records(self):
+        """Returns the key and value of each schema's record, for a test that writes _schemas without a broker."""
+        return [_topic_record(version) for version in self.versions]
+
     def respond(self, method, path, body):
         """Returns the body of the response, or None if the registry has no such thing."""
         with self._lock:
@@ -115,13 +124,13 @@ class MockRegistry:
         with self._lock:
             if known := self._look_up(subject, content):
                 return known
-            same = self._find(lambda each: _content_of(each) == content)
+            same = self._find(lambda each: each["schema"] == content["schema"] and _content_of(each) == content)
             schema_id = same["id"] if same else max((each["id"] for each in self.versions), default=0) + 1
             name = {"subject": subject, "version": sum(each["subject"] == subject for each in self.versions) + 1}
             self.versions.append({**name, "id": schema_id, **content, "deleted": False})
             if self._producer:
-                key = {"keytype": "SCHEMA", **name, "magic": 1}
-                self._producer.produce(TOPIC, json.dumps(self.versions[-1]), json.dumps(key))
+                key, value = _topic_record(self.versions[-1])
+                self._producer.produce(TOPIC, value, key)
                 assert self._producer.flush(TIMEOUT_SECONDS) == 0
             return self.versions[-1]
 

@@ -51,6 +51,9 @@ verb_bench() {
     build_preset bench cordwood bench/broker/all
   elif [ "${1:-}" = metadata ]; then
     build_preset bench cordwood
+  elif [ "${1:-}" = decode ]; then
+    need_avro
+    build_preset bench cordwood
   elif [ "${1:-}" = sharing ]; then
     need_command openssl openssl; need_unit_tests; need_clang
     build_preset tsan bench/sharing_trace

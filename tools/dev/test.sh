@@ -38,7 +38,7 @@ long_parts() { PYTHONPATH=tests/runner python3 -B -c 'import tiers; tiers.print_
 
 # prepare_dev_tree [TARGET...]: the program that `./dev run` starts, the clients, Kafka and the given test programs.
 prepare_dev_tree() {
-  need_dev_build; need_unit_tests; need_kafka; need_clients; need_class_archive
+  need_dev_build; need_unit_tests; need_kafka; need_avro; need_clients; need_class_archive
   configure dev CORDWOOD_TESTS=ON
   build_preset dev cordwood "$@"
 }

@@ -106,6 +106,18 @@ need_kafka() {
   touch "$CORDWOOD_KAFKA_LIBS/.complete"
 }
 
+# Apache Avro's Java library, the oracle of the Avro decoder: build/tools/avro-libs, or CORDWOOD_AVRO_LIBS.
+need_avro() {
+  if [ -n "${CORDWOOD_AVRO_LIBS:-}" ]; then return 0; fi
+  export CORDWOOD_AVRO_LIBS=$tools/avro-libs
+  ! cmp -s tests/oracle/avro.xml "$CORDWOOD_AVRO_LIBS/.complete" || return 0
+  need_command mvn maven
+  rm -rf "$CORDWOOD_AVRO_LIBS"
+  step "fetching Apache Avro from Maven" \
+    mvn -q -B -f tests/oracle/avro.xml dependency:copy-dependencies -DoutputDirectory="$CORDWOOD_AVRO_LIBS"
+  cp tests/oracle/avro.xml "$CORDWOOD_AVRO_LIBS/.complete"
+}
+
 need_class_archive() {
   [ ! -e "$tools/kafka-classes.jsa" ] || return 0
   step "creating a class archive so that Apache Kafka starts faster" python3 tests/oracle/archive_classes.py ||
