@@ -18,7 +18,7 @@ TYPESCRIPT = {"string": "string", "sentence": "string", "bool": "boolean", "int"
 
 STRUCT = re.compile(r"struct ([A-Z]\w*)$")
 ENUM = re.compile(r"enum ([A-Z]\w*)$")
-ENDPOINT = re.compile(r"(GET|POST) (\w+) (/\S+)(?: ([A-Z]\w*))? -> ([A-Z]\w*)\s*(?:#\s*(.*))?$")
+ENDPOINT = re.compile(r"(GET|POST) (\w+) (/\S+)(?: ([A-Z]\w*))? -> ([A-Z]\w*|\w+/[\w-]+(?: \w+/[\w-]+)*)\s*(?:#\s*(.*))?$")
 FIELD = re.compile(r"([a-z]\w*): (\w+)(\?)?(\[\])?\s*(?:#\s*(.*))?$")
 VALUE = re.compile(r"([a-z]\w*)\s*(?:#\s*(.*))?$")
 
@@ -69,6 +69,14 @@ class Endpoint:
 
     def is_stream(self):
         return self.name == "events"
+
+    def media_types(self) -> list[str]:
+        """The media types of an endpoint that returns a file. Empty for all others."""
+        return self.answer.split() if "/" in self.answer else []
+
+    def has_handler(self) -> bool:
+        """Whether dispatch() serves it. For the others, the service reads the parameters and responds itself."""
+        return not self.is_stream() and not self.media_types()
 
 
 @dataclasses.dataclass
@@ -154,11 +162,11 @@ def parse(text, name):
         for wanted in endpoint.in_path():
             if wanted not in names:
                 raise SchemaError(f"{endpoint.path}: what is {wanted}?")
-        for type_name in [endpoint.answer, endpoint.body or endpoint.answer]:
-            if type_name not in api.structs:
+        for type_name in [endpoint.body, "" if endpoint.media_types() else endpoint.answer]:
+            if type_name and type_name not in api.structs:
                 raise SchemaError(f"{endpoint.path}: there is no struct {type_name}")
         for parameter in endpoint.parameters:
-            if parameter.type in api.structs or parameter.is_list:
+            if parameter.type in api.structs or (parameter.is_list and parameter.name in endpoint.in_path()):
                 raise SchemaError(f"{endpoint.path}: {parameter.name} does not fit into an address")
     return api
 
@@ -244,7 +252,7 @@ class Handlers {
   virtual ~Handlers() = default;
 """)
     for endpoint in api.endpoints:
-        if endpoint.is_stream():
+        if not endpoint.has_handler():
             continue
         body = f", const {endpoint.body}& body" if endpoint.body else ""
         out.append(f"  virtual Result<{endpoint.answer}> {endpoint.name}(const {endpoint.type_name()}& query{body}) = 0;\n")
@@ -262,12 +270,12 @@ using net::Target;
 Route find_route(std::string_view method, const Target& target);
 bool path_is_known(const Target& target);
 
-// Reads the parameters, calls the handler, and writes its answer as JSON. Not for the stream of events. Errors: invalid for a
+// Reads the parameters, calls the handler, and writes its answer as JSON. Not for files and events. Errors: invalid for a
 // parameter ("limit: ..."); those of the handler.
 Result<std::string> dispatch(Handlers& handlers, Route route, const Target& target, std::string_view body);
 """)
     for endpoint in api.endpoints:
-        if endpoint.is_stream():
+        if not endpoint.has_handler():
             out.append(f"Result<{endpoint.type_name()}> read_{endpoint.name}_query(const Target& target);\n")
     out.append("\n}  // namespace cordwood::inspector::api\n")
     return "".join(out)
@@ -344,13 +352,12 @@ bool fits(const Pattern& pattern, const Target& target) {
         in_query = [p for p in endpoint.parameters if p.name not in places]
         out.append("  for (const auto& [name, text] : target.query) {\n")
         for p in in_query:
-            reader = "read_value" if not p.optional else "read_optional"
-            read = (f"read_value(name, text, into.{p.name}.emplace())" if p.optional
-                    else f"{reader}(name, text, into.{p.name})")
+            place = ".emplace_back()" if p.is_list else ".emplace()" if p.optional else ""
+            read = f"read_value(name, text, into.{p.name}{place})"
             out.append(f"    if (name == \"{p.name}\") {{\n      TRY({read});\n      continue;\n    }}\n")
         out.append("    return Error{Errc::invalid, name + \": there is no such parameter\"};\n  }\n")
         for p in in_query:
-            if not p.optional:
+            if not p.optional and not p.is_list:
                 out.append(f"  if (!has_parameter(target, \"{p.name}\")) return Error{{Errc::invalid, \"{p.name}: is required\"}};\n")
         out.append("  return {};\n}\n\n")
     for name in api.bodies():
@@ -416,7 +423,7 @@ Result<std::string> dispatch(Handlers& handlers, Route route, const Target& targ
     case Route::none: break;
 """)
     for endpoint in api.endpoints:
-        if endpoint.is_stream():
+        if not endpoint.has_handler():
             out.append(f"    case Route::{endpoint.name}: break;\n")
             continue
         out.append(f"    case Route::{endpoint.name}: {{\n      {endpoint.type_name()} query;\n")
@@ -430,7 +437,7 @@ Result<std::string> dispatch(Handlers& handlers, Route route, const Target& targ
         out.append(f"      append_json(out, TRY(handlers.{endpoint.name}(query{argument})));\n      return out;\n    }}\n")
     out.append("  }\n  return Error{Errc::not_found, \"there is no such endpoint\"};\n}\n\n")
     for endpoint in api.endpoints:
-        if endpoint.is_stream():
+        if not endpoint.has_handler():
             out.append(f"Result<{endpoint.type_name()}> read_{endpoint.name}_query(const Target& target) {{\n"
                        f"  {endpoint.type_name()} query;\n  TRY(read_query(target, query));\n  return query;\n}}\n")
     out.append("\n}  // namespace cordwood::inspector::api\n")
@@ -481,7 +488,8 @@ export type Long = string;
             for p in endpoint.parameters:
                 if p.says:
                     out.append(f"  /** {p.says} */\n")
-                out.append(f"  {p.name}{'?' if p.optional else ''}: {TYPESCRIPT.get(p.type, p.type)};\n")
+                type_name = TYPESCRIPT.get(p.type, p.type) + ("[]" if p.is_list else "")
+                out.append(f"  {p.name}{'?' if p.optional or p.is_list else ''}: {type_name};\n")
             out.append("}\n\n")
         query = f"query: {endpoint.type_name()}" if endpoint.parameters else ""
         if endpoint.parameters and all(p.optional for p in endpoint.parameters):
@@ -490,7 +498,7 @@ export type Long = string;
         path = f"address('{endpoint.path}', [{places}], {{ ...query }})" if endpoint.parameters else f"'{endpoint.path}'"
         camel = re.sub(r"_(\w)", lambda m: m[1].upper(), endpoint.name)
         says = f"/** {endpoint.says} */\n" if endpoint.says else ""
-        if endpoint.is_stream():
+        if not endpoint.has_handler():
             out.append(f"{says}export const {camel}Address = ({query}): string => {path};\n\n")
         elif endpoint.body:
             arguments = ", ".join(filter(None, [query, f"body: {endpoint.body}"]))
@@ -505,7 +513,8 @@ export type Long = string;
   for (const name of places) filled = filled.replace(`{${name}}`, encodeURIComponent(String(query[name])));
   const rest = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
-    if (!places.includes(name) && value !== undefined && value !== null) rest.set(name, String(value));
+    if (places.includes(name) || value === undefined || value === null) continue;
+    for (const item of Array.isArray(value) ? value : [value]) rest.append(name, String(item));
   }
   const text = rest.toString();
   return text === '' ? filled : `${filled}?${text}`;

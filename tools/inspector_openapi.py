@@ -40,7 +40,7 @@ ERRORS = {
     "413": ("TooLarge", "The request is too large."),
     "414": ("UrlTooLong", "The URL is too long."),
     "415": ("NotJson", "A POST request lacks `Content-Type: application/json`."),
-    "503": ("Unavailable", "The broker is starting, or has too many connections or event streams."),
+    "503": ("Unavailable", "The broker is starting, or has too many connections, event streams or downloads."),
 }
 
 
@@ -90,7 +90,8 @@ def error_responses(*statuses: str) -> Json:
 
 def parameter(field: Field, endpoint: Endpoint) -> Json:
     place = "path" if field.name in endpoint.in_path() else "query"
-    entry = {"name": field.name, "in": place, "required": not field.optional, "schema": type_schema(field.type)}
+    schema = {"type": "array", "items": type_schema(field.type)} if field.is_list else type_schema(field.type)
+    entry = {"name": field.name, "in": place, "required": not field.optional and not field.is_list, "schema": schema}
     return described(entry, field.says)
 
 
@@ -98,6 +99,9 @@ def operation(endpoint: Endpoint) -> Json:
     if endpoint.is_stream():
         data = {"type": "string", "contentMediaType": "application/json", "contentSchema": type_schema(endpoint.answer)}
         success = content("Server-sent events. The schema describes the data of one event.", "text/event-stream", data)
+    elif endpoint.media_types():
+        files: Json = {media_type: {"schema": {}} for media_type in endpoint.media_types()}
+        success = {"description": "A file, sent as an attachment.", "content": files}
     else:
         success = content("Success.", "application/json", type_schema(endpoint.answer))
     errors = [status for status in ERRORS if status != "415" or endpoint.method == "POST"]

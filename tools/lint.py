@@ -48,6 +48,7 @@ EXTRA = {
     ("cli", "broker/share_state/share_state_records.h"),
     ("cli", "broker/transactions/transaction_records.h"),
     # The inspector is a service behind the node's HTTP port. It does not see the Node or its Kafka listeners.
+    ("inspector", "net/http/body_source.h"),
     ("inspector", "net/http/http_server.h"),
     ("inspector", "node/http/client_route.h"),
     ("inspector", "node/cluster/cluster_control.h"),

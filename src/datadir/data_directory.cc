@@ -173,7 +173,7 @@ Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& 
     // The command line names the log directories, so a placeholder in their place does no harm.
     const bool is_replaced = (setting.key == "log.dirs" || setting.key == "log.dir") && setting.value.contains("${");
     const bool is_secret = setting.key == "cordwood.inspector.token" || setting.key == "cordwood.inspector.metrics.token" ||
-                           setting.key.starts_with("cordwood.inspector.ssl.");
+                           setting.key.starts_with("cordwood.inspector.ssl.") || setting.key.starts_with("cordwood.inspector.schema.");
     // The preflight check warns about stored ACLs unless they are enforced.
     const bool enforces_acls = setting.key == "authorizer.class.name" &&
                                broker::configs::trim(setting.value) == broker::kStandardAuthorizerClass;

@@ -32,11 +32,12 @@ struct LiveParts {
 
 class BrokerInspector final : private LiveParts, public Service {
  public:
-  BrokerInspector(const node::ServiceContext& context, const Clock& clock, Random& random)
+  BrokerInspector(const node::ServiceContext& context, const Clock& clock, Random& random, decoding::DecodingSettings schemas)
       : LiveParts(context, clock, random),
         Service({.source = source, .actions = context.rules.actions ? &actions : nullptr, .metrics = context.metrics,
                  .files = view.files(), .clock = clock, .version = context.version,
-                 .measurements = {.rates = &rate_history, .storage = context.storage}, .peers = source.peers()},
+                 .measurements = {.rates = &rate_history, .storage = context.storage}, .peers = source.peers(),
+                 .schemas = {.settings = std::move(schemas)}},
                 context.rules),
         clock_(clock),
         sampler_(clock, "rate-history") {
@@ -46,6 +47,7 @@ class BrokerInspector final : private LiveParts, public Service {
   ~BrokerInspector() override { sampler_.stop(); }
 
   void cancel_requests() override {
+    Service::cancel_requests();
     actions.stop();
     links.stop();
   }
@@ -64,11 +66,12 @@ class BrokerInspector final : private LiveParts, public Service {
 
 }  // namespace
 
-std::unique_ptr<node::MonitoringService> make_broker_inspector(node::ServiceContext context, const Clock& clock, Random& random) {
+std::unique_ptr<node::MonitoringService> make_broker_inspector(node::ServiceContext context, const Clock& clock, Random& random,
+                                                               decoding::DecodingSettings schemas) {
   const broker::Config& config = context.view.config();
   const bool is_plain_start = config.given.empty() && context.is_loopback && std::ranges::all_of(config.listeners, is_loopback_listener);
   context.rules.actions = config.inspector_actions.value_or(is_plain_start);
-  return std::make_unique<BrokerInspector>(context, clock, random);
+  return std::make_unique<BrokerInspector>(context, clock, random, std::move(schemas));
 }
 
 }  // namespace cordwood::inspector

@@ -6,15 +6,18 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "broker/config.h"
+#include "decoding/settings.h"
 #include "node/monitoring_options.h"
 
 namespace cordwood::inspector {
 
-// For node::MonitoringOptions::make_service. `clock` and `random` must outlive the service.
+// For node::MonitoringOptions::make_service. `clock` and `random` must outlive the service. `schemas` come from
+// read_schema_settings().
 //
 // cordwood.inspector.actions says whether the service may change anything. By default it may only if the broker was
 // started without settings and all its ports are on loopback.
-std::unique_ptr<node::MonitoringService> make_broker_inspector(node::ServiceContext context, const Clock& clock, Random& random);
+std::unique_ptr<node::MonitoringService> make_broker_inspector(node::ServiceContext context, const Clock& clock, Random& random,
+                                                               decoding::DecodingSettings schemas);
 
 // A stopped broker of a cluster that runs in this process. What it points to must outlive the service.
 struct StoppedBroker {
@@ -23,6 +26,7 @@ struct StoppedBroker {
   node::GuardRules rules;
   std::string version;
   node::ClusterControl* cluster = nullptr;
+  decoding::DecodingSettings schemas;
 };
 
 // Shows the broker's directories and the cluster. Its only actions, if cordwood.inspector.actions allows any, are to

@@ -35,11 +35,6 @@ constexpr std::size_t kMostRetentionsAsked = 500;
 
 Error refused() { return {Errc::unsupported, "this inspector is read-only"}; }
 
-Result<TopicPartition> partition_named(const std::string& topic, std::int64_t partition) {
-  if (partition < 0 || partition > INT32_MAX) return Error{Errc::invalid, "partition: must be 0 or more"};
-  return TopicPartition{topic, PartitionId{static_cast<std::int32_t>(partition)}};
-}
-
 // Those whose name contains the search, in order, as their places.
 template <class Item>
 std::vector<std::size_t> matching(const std::vector<Item>& items, const std::optional<std::string>& search) {
@@ -91,9 +86,10 @@ class Positions {
 }  // namespace
 
 SourceHandlers::SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version, Measurements measurements,
-                               ClusterAccess cluster)
+                               ClusterAccess cluster, const decoding::Decoder* decoder)
     : source_(source), actions_(actions), clock_(clock), version_(std::move(version)), maps_(std::make_unique<SegmentMaps>(clock)),
-      checks_(std::make_unique<PartitionChecks>()), measurements_(std::move(measurements)), cluster_(cluster), scans_(source, clock) {}
+      checks_(std::make_unique<PartitionChecks>()), measurements_(std::move(measurements)), cluster_(cluster), decoder_(decoder),
+      scans_(source, clock, decoder) {}
 
 SourceHandlers::~SourceHandlers() = default;
 
@@ -199,7 +195,7 @@ Result<api::SegmentMap> SourceHandlers::segment_map(const api::SegmentMapQuery& 
 
 Result<api::Batch> SourceHandlers::batch(const api::BatchQuery& query) {
   const PartitionAt at = TRY(find(query.topic, query.partition));
-  return view_batch(at, query);
+  return view_batch(at, query, decoder_);
 }
 
 Result<api::IndexPage> SourceHandlers::index(const api::IndexQuery& query) {
@@ -212,7 +208,7 @@ Result<api::RecordPage> SourceHandlers::records(const api::RecordsQuery& query) 
   TRY(check_records_query(query));
   api::RecordPage page;
   const auto read_page = [&](PartitionReader& reader) -> Result<void> {
-    page = TRY(view_records(reader, query, clock_));
+    page = TRY(view_records(reader, query, clock_, decoder_));
     return {};
   };
   TRY(read_partition(source_, name, clock_, read_page));
@@ -236,12 +232,12 @@ Result<api::Compaction> SourceHandlers::compaction(const api::CompactionQuery& q
 
 Result<api::CompactionPreview> SourceHandlers::compaction_keys(const api::CompactionKeysQuery& query) {
   const PartitionAt at = TRY(find(query.topic, query.partition));
-  return view_compaction_keys(at, query, clock_.now());
+  return view_compaction_keys(at, query, clock_.now(), decoder_);
 }
 
 Result<api::Life> SourceHandlers::life(const api::LifeQuery& query) {
   const PartitionAt at = TRY(find(query.topic, query.partition));
-  api::Life shown = TRY(view_life(at, query, clock_.now()));
+  api::Life shown = TRY(view_life(at, query, clock_.now(), decoder_));
   if (at.replicas.size() < 2) return shown;
   const auto watermark = std::ranges::find(shown.steps, api::LifeStage::high_watermark, &api::LifeStep::stage);
   const Result<api::Replication> replicas = view_replication(source_, cluster_.peers, at.partition, clock_);

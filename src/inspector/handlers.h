@@ -34,9 +34,9 @@ struct ClusterAccess {
 // Threads: any, several at once.
 class SourceHandlers final : public api::Handlers {
  public:
-  // `actions` is null where nothing may be changed. All must outlive it.
+  // `actions` is null where nothing may be changed, and `decoder` where nothing is decoded. All must outlive it.
   SourceHandlers(Source& source, Actions* actions, const Clock& clock, std::string version, Measurements measurements = {},
-                 ClusterAccess cluster = {});
+                 ClusterAccess cluster = {}, const decoding::Decoder* decoder = nullptr);
   ~SourceHandlers() override;
 
   Result<api::About> about(const api::AboutQuery& query) override;
@@ -95,6 +95,7 @@ class SourceHandlers final : public api::Handlers {
   Demos demos_;
   const Measurements measurements_;
   const ClusterAccess cluster_;
+  const decoding::Decoder* const decoder_;
   ScanCursors scans_;
 };
 

@@ -7,9 +7,12 @@
 #include "base/mutex.h"
 #include "broker/config.h"
 #include "broker/configs/config_providers.h"
+#include "command/decoding_options.h"
 #include "command/help.h"
 #include "command/token_option.h"
 #include "inspector/commands.h"
+#include "inspector/contents/quiet_logger.h"
+#include "inspector/contents/schema_settings.h"
 #include "inspector/sources/directory_source.h"
 #include "inspector/service.h"
 #include "node/http_endpoint.h"
@@ -32,6 +35,16 @@ constexpr cli::OptionSpec kInspectOptions[] = {
     {.name = "token-file", .argument = "FILE", .help = "read the token from this file, which keeps it out of the process list"},
     {.name = "tls-config", .argument = "FILE", .help = "serve HTTPS with the key store that this properties file names in cordwood.inspector.ssl.* or ssl.*"},
     {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
+    {.name = "schemas-from", .argument = "DIR", .help = "read the schema registry's topic from this directory instead of the shown one"},
+    cli::kSchemasTopicOption,
+    cli::kSchemaRegistryOption,
+    cli::kRegistryCaFileOption,
+    cli::kKeySchemaOption,
+    cli::kKeyMessageOption,
+    cli::kValueSchemaOption,
+    cli::kValueMessageOption,
+    cli::kSchemaFilesOption,
+    cli::kDecodeConfigOption,
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
 constexpr cli::Positional kInspectPositionals[] = {{.name = "DIR", .help = "a log directory, a comma-separated list of them, or a partition directory"}};
@@ -54,12 +67,6 @@ Result<HttpAddress> address_of(const Options& options) {
   }
   return HttpAddress::parse(fmt::format("{}:{}", text, address.port));
 }
-
-// The command has nothing else to tell than its one line.
-class QuietLogger final : public Logger {
- public:
-  void write(Severity, std::string_view) override {}
-};
 
 // Returns null without --tls-config. The file may be a server.properties, whose other settings are skipped.
 Result<std::shared_ptr<const security::TlsContext>> https_context_of(const Options& options, Session& session, Logger& logger) {
@@ -88,8 +95,9 @@ Result<int> inspect_directory(const Options& options, Session& session) {
   HttpAddress address = TRY(address_of(options));
   const std::string& dirs = options.words().front();
   const auto source = TRY(DirectorySource::open(session.files, session.clock, session.random, dirs, *config));
+  SchemaSources schemas = TRY(read_schema_options(options, session, *source));
 
-  QuietLogger logger;
+  QuietLogger logger;  // the command prints only its one line
   const auto tls = TRY(https_context_of(options, session, logger));
   auto opened = node::HttpEndpoint::open(address, token, session.clock, session.random, logger, tls);
   const bool is_default_port = !options.has("port") && address.port == kDefaultPort;
@@ -101,7 +109,8 @@ Result<int> inspect_directory(const Options& options, Session& session) {
   const auto endpoint = TRY(std::move(opened));
   // Other local users could otherwise read what the broker and the file permissions deny them.
   if (source->is_of_secured_broker()) endpoint->require_token();
-  const ServiceParts parts{.source = *source, .files = session.files, .clock = session.clock, .version = session.version};
+  const ServiceParts parts{.source = *source, .files = session.files, .clock = session.clock, .version = session.version,
+                           .schemas = std::move(schemas)};
   endpoint->serve(std::make_unique<Service>(parts, endpoint->rules()));
   endpoint->start();
   session.out.print("{} is shown at {} (press Ctrl-C to stop)\n", dirs, endpoint->url());
@@ -128,7 +137,9 @@ constexpr cli::Command kInspect{
     .details = "Shows topics, records, segments, indexes, consumer groups and disk usage, and explains retention and compaction. It never changes a "
                "file, so it also works on corrupt directories and on those of a running broker. It follows symbolic links, so anyone who can "
                "reach the page can see their targets. The data of a broker with ACLs, TLS or SASL requires a token even on loopback. "
-               "/api/v1/openapi.json describes the API.",
+               "/api/v1/openapi.json describes the API.\n\n"
+               "Avro, Protobuf and JSON Schema records are decoded with the topic _schemas in the directory, unless an option names "
+               "another source. The variable CORDWOOD_REGISTRY_USER_INFO may hold USER:PASSWORD for a registry.",
     .grammar = &kInspectGrammar,
     .run = run_inspect,
 };

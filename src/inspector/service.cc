@@ -6,6 +6,7 @@
 
 #include "base/crc32c.h"
 #include "inspector/api.h"
+#include "inspector/contents/topic_schemas.h"
 #include "inspector/page_assets.h"
 #include "inspector/token_page.h"
 #include "node/metrics.h"
@@ -23,6 +24,11 @@ std::function<std::string()> metrics_of(const ServiceParts& parts) {
     const std::vector<broker::TopicTotals> topics(table->topics.begin(), table->topics.end());
     return node::directory_metrics_text(directories, topics, files, version);
   };
+}
+
+decoding::SchemaFeed schema_feed_of(const ServiceParts& parts) {
+  if (parts.schemas.feed) return parts.schemas.feed;
+  return topic_schemas_feed(parts.source, parts.clock, parts.schemas.settings.schemas_topic);
 }
 
 // "limit: must be 1 to 500" is about limit.
@@ -122,8 +128,10 @@ HttpAnswer problem_answer(int status, const std::string& error) {
 
 Service::Service(ServiceParts parts, GuardRules rules)
     : MonitoringService(std::move(rules), metrics_of(parts)), parts_(std::move(parts)),
+      decoder_(parts_.schemas.settings, {parts_.files, parts_.clock, logger_}, schema_feed_of(parts_), stop_.get_token()),
       handlers_(parts_.source, parts_.actions, parts_.clock, parts_.version, parts_.measurements,
-                {parts_.peers, parts_.peers.cluster != nullptr && this->rules().actions}),
+                {parts_.peers, parts_.peers.cluster != nullptr && this->rules().actions}, &decoder_),
+      downloads_(parts_.source, parts_.clock, decoder_),
       ticker_(parts_.source, parts_.clock) {}
 
 HttpAnswer Service::error_answer(int status, const std::string& message) const { return problem_answer(status, message); }
@@ -163,22 +171,26 @@ HttpAnswer Service::answer_api(const HttpRequest& request, const api::Target& ta
     answer.headers.emplace_back("Allow", method == "GET" ? "POST" : "GET, HEAD");
     return answer;
   }
-  const auto failed = [](const Error& error) { return problem_answer(status_of(error.code), error.message()); };
-  if (route == api::Route::events) {
-    const auto query = api::read_events_query(target);
-    if (!query) return failed(query.error());
-    auto stream = Ticker::make_stream(*query);
-    if (!stream) return failed(stream.error());
-    HttpAnswer answer;
-    if (request.method == "HEAD") return answer;
-    answer.stream = *std::move(stream);
-    return answer;
-  }
-  auto json = api::dispatch(handlers_, route, target, request.body);
-  if (!json) return failed(json.error());
+  Result<HttpAnswer> answer = answer_route(route, request, target);
+  return answer ? *std::move(answer) : problem_answer(status_of(answer.error().code), answer.error().message());
+}
+
+Result<HttpAnswer> Service::answer_route(api::Route route, const HttpRequest& request, const api::Target& target) {
   HttpAnswer answer;
-  answer.body = *std::move(json);
-  return answer;
+  switch (route) {
+    case api::Route::record_key: return downloads_.record_key(TRY(api::read_record_key_query(target)));
+    case api::Route::record_value: return downloads_.record_value(TRY(api::read_record_value_query(target)));
+    case api::Route::export_search: return downloads_.export_search(TRY(api::read_export_search_query(target)));
+    case api::Route::events: {
+      const api::EventsQuery query = TRY(api::read_events_query(target));
+      auto stream = TRY(Ticker::make_stream(query));
+      if (request.method != "HEAD") answer.stream = std::move(stream);
+      return answer;
+    }
+    default:
+      answer.body = TRY(api::dispatch(handlers_, route, target, request.body));
+      return answer;
+  }
 }
 
 HttpAnswer Service::answer_page(const HttpRequest&, std::string_view path) {

@@ -5,10 +5,15 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 
 #include "base/clock.h"
+#include "decoding/decoder.h"
 #include "inspector/actions.h"
+#include "inspector/contents/downloads.h"
+#include "inspector/contents/quiet_logger.h"
+#include "inspector/contents/schema_settings.h"
 #include "inspector/handlers.h"
 #include "inspector/sources/source.h"
 #include "inspector/ticker.h"
@@ -29,6 +34,7 @@ struct ServiceParts {
   std::string version;
   Measurements measurements = {};
   Peers peers = {};
+  SchemaSources schemas = {};
 };
 
 class Service : public node::MonitoringService {
@@ -38,6 +44,7 @@ class Service : public node::MonitoringService {
 
   std::vector<std::string> tick(std::span<const std::shared_ptr<EventStream>> streams) override;
   void all_streams_ended() override;
+  void cancel_requests() override { stop_.request_stop(); }
 
  private:
   HttpAnswer answer_other_route(const GuardedRequest& request) override;
@@ -45,10 +52,15 @@ class Service : public node::MonitoringService {
   HttpAnswer answer_without_token(const HttpRequest& request, std::string_view path,
                                   const node::Refusal& refusal) const override;
   HttpAnswer answer_api(const HttpRequest& request, const api::Target& target);
+  Result<HttpAnswer> answer_route(api::Route route, const HttpRequest& request, const api::Target& target);
   HttpAnswer answer_page(const HttpRequest& request, std::string_view path);
 
   const ServiceParts parts_;
+  QuietLogger logger_;  // the warnings about the decoder's settings were logged when they were read
+  std::stop_source stop_;
+  const decoding::Decoder decoder_;
   SourceHandlers handlers_;
+  Downloads downloads_;
   Mutex ticker_mu_;
   Ticker ticker_ GUARDED_BY(ticker_mu_);
 };

@@ -42,7 +42,8 @@ class StoppedBrokerInspector final : private StoppedParts, public Service {
                  .files = *stopped.environment.fs,
                  .clock = *stopped.environment.clock,
                  .version = stopped.version,
-                 .peers = {.cluster = stopped.cluster, .config = &config}},
+                 .peers = {.cluster = stopped.cluster, .config = &config},
+                 .schemas = {.settings = stopped.schemas}},
                 stopped.rules) {}
 };
 

@@ -59,7 +59,9 @@ constexpr cli::Command kBroker{
         "With process.roles=broker and controller.quorum.bootstrap.servers, the broker joins the cluster of those Kafka "
         "controllers.\n\n"
         "The inspector's main settings are cordwood.inspector.listener (HOST:PORT, or empty to turn it off), "
-        "cordwood.inspector.token, and cordwood.inspector.actions (true allows changes from the page).\n\n"
+        "cordwood.inspector.token, and cordwood.inspector.actions (true allows changes from the page). It decodes "
+        "records with the schemas in the topic _schemas, or with those of cordwood.inspector.schema.registry.url or "
+        "cordwood.inspector.schema.files.\n\n"
         "SIGTERM or SIGINT stops the broker cleanly, and a second signal, 500 ms or more later, ends it immediately. "
         "If NOTIFY_SOCKET is set, the broker reports its state to systemd.",
     .grammar = &kBrokerGrammar,

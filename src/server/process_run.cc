@@ -8,6 +8,7 @@
 
 #include "base/resources/descriptor_budget.h"
 #include "inspector/broker_inspector.h"
+#include "inspector/contents/schema_settings.h"
 #include "node/cluster/internal_login.h"
 #include "node/http/http_settings.h"
 #include "server/lifecycle/service_notify.h"
@@ -56,6 +57,9 @@ Result<BrokerSettings> ProcessRun::load_settings() {
   }
   BrokerSettings settings = TRY(load_broker_settings(command_, {disk_, variables_}, directory, logger_));
   if (command_.properties_file.empty()) apply_log_level(variables_, logger_);
+  if (settings.config.inspector_listener != "") {
+    schema_settings_ = TRY(inspector::read_schema_settings(settings.config, {disk_, clock_, logger_}));
+  }
   if (needs_generated_token(settings.config, command_)) {
     generated_token_ = node::generate_token();
     settings.config.inspector_token = generated_token_;
@@ -103,7 +107,7 @@ node::MonitoringOptions ProcessRun::inspector_options(node::ClusterControl* clus
   monitoring.started = clock_.now() - DurationMs{elapsed().value / 1'000'000};
   monitoring.make_service = [this, cluster](node::ServiceContext context) {
     context.cluster = cluster;
-    return inspector::make_broker_inspector(std::move(context), clock_, random_);
+    return inspector::make_broker_inspector(std::move(context), clock_, random_, schema_settings_);
   };
   return monitoring;
 }

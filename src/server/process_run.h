@@ -14,6 +14,7 @@
 #include "base/random.h"
 #include "base/result.h"
 #include "broker/broker.h"
+#include "decoding/settings.h"
 #include "io/file_system.h"
 #include "node/monitoring_options.h"
 #include "server/command_line.h"
@@ -42,6 +43,8 @@ class ProcessRun {
   Result<BrokerSettings> load_settings();
   storage::LogEnvironment environment(const broker::Config& config);
   broker::Broker::StartOptions start_options() const;
+  // Valid after load_settings().
+  const decoding::DecodingSettings& schema_settings() const { return schema_settings_; }
   // `cluster` is null for a broker that has the process to itself.
   node::MonitoringOptions inspector_options(node::ClusterControl* cluster);
 
@@ -71,6 +74,7 @@ class ProcessRun {
   io::PosixFileSystem disk_;
   UnsyncedFileSystem unsynced_disk_{disk_};
   std::unique_ptr<TemporaryDirectory> temporary_;
+  decoding::DecodingSettings schema_settings_;
   std::optional<std::string> generated_token_;
   std::unique_ptr<TokenFile> token_file_;
 };

@@ -67,7 +67,8 @@ def http_api():
         route = f"http {endpoint.method} {endpoint.path}"
         yield route
         yield from json_fields(api, endpoint.parameters, f"{route} parameter")
-        yield from json_fields(api, api.structs[endpoint.answer].fields, f"{route} response")
+        if not endpoint.media_types():
+            yield from json_fields(api, api.structs[endpoint.answer].fields, f"{route} response")
         if endpoint.body:
             yield from json_fields(api, api.structs[endpoint.body].fields, f"{route} body")
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "datadir/record_walk.h"
+#include "decoding/settings.h"
 
 namespace cordwood::offline {
 namespace {
@@ -95,6 +96,11 @@ class StoredSchemasFeed {
 };
 
 }  // namespace
+
+std::string default_schemas_topic(const DataDirectory& data) {
+  if (data.log_dirs.front().is_whole) return decoding::DecodingSettings().schemas_topic;
+  return data.partitions.front().partition.topic;
+}
 
 Result<std::vector<io::Path>> locate_stored_schemas(io::FileSystem& fs, const DataDirectory& data,
                                                     const std::string& topic) {

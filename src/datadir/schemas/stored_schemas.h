@@ -11,6 +11,9 @@
 
 namespace cordwood::offline {
 
+// Returns the topic of `data` if that is a partition directory, and otherwise "_schemas".
+std::string default_schemas_topic(const DataDirectory& data);
+
 // Returns the directories of partition 0 of `topic`, which is the only partition that a registry writes to. There are
 // several if `data` has the directories of several brokers. If `data` is a partition directory, this looks beside it.
 //

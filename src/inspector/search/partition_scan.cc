@@ -10,58 +10,18 @@
 #include <utility>
 #include <vector>
 
+#include "inspector/contents/export_lines.h"
+#include "inspector/search/excerpt.h"
 #include "inspector/views/partition_files.h"
 
 namespace cordwood::inspector {
 namespace {
 
-// Moves `at` back to the start of a UTF-8 character, so that an excerpt of text is still text.
-std::size_t character_start(BytesView bytes, std::size_t at) {
-  const std::string_view text = as_text(bytes);
-  for (int step = 0; step < 3 && at > 0 && at < text.size() && (text[at] & 0xc0) == 0x80; ++step) --at;
-  return at;
-}
-
-// Returns nothing if the text occurs in the part of the record that is shown in every format.
-std::optional<api::Excerpt> excerpt_of(const RecordQuery& query, const record::RecordView& record) {
-  constexpr std::size_t kAlwaysShown = 1024;
-  constexpr std::size_t kBefore = 200;
-  constexpr std::size_t kAfter = 100;
-  std::vector<std::pair<const char*, std::optional<BytesView>>> parts{{"key", record.key}, {"value", record.value}};
-  for (const record::HeaderView& header : record.headers) parts.emplace_back("header", header.value);
-  const auto is_long = [](const auto& part) { return part.second && part.second->size() > kAlwaysShown; };
-  if (std::ranges::none_of(parts, is_long)) return std::nullopt;
-
-  std::optional<api::Excerpt> excerpt;
-  for (const auto& [name, bytes] : parts) {
-    const std::optional<std::size_t> found = bytes ? query.end_of_text_in(*bytes) : std::nullopt;
-    if (!found) continue;
-    if (*found <= kAlwaysShown) return std::nullopt;
-    if (excerpt) continue;
-    const std::size_t start = character_start(*bytes, *found - kBefore);
-    const std::size_t end = character_start(*bytes, std::min(*found + kAfter, bytes->size()));
-    excerpt = api::Excerpt{name, static_cast<std::int64_t>(start), shown_bytes(bytes->subspan(start, end - start))};
-  }
-  return excerpt;
-}
-
-ByteCount response_bytes_of(const api::LogRecord& record) {
-  const auto size_of = [](const std::optional<api::Bytes>& bytes) -> std::size_t {
-    if (!bytes) return 0;
-    std::size_t size = 100 + bytes->hex.size();
-    for (const auto* text : {&bytes->text, &bytes->json, &bytes->decoded}) size += *text ? (*text)->size() : 0;
-    return size;
-  };
-  std::size_t size = 200 + size_of(record.key) + size_of(record.value);
-  for (const api::RecordHeader& header : record.headers) size += header.key.size() + size_of(header.value);
-  return ByteCount{static_cast<std::int64_t>(size)};
-}
-
 // Collects the matches of one stretch, batch by batch.
 class StretchCollector {
  public:
   StretchCollector(PartitionReader& reader, const RecordQuery& query, const StretchLimits& limits)
-      : reader_(reader), query_(query), limits_(limits) {}
+      : reader_(reader), query_(query), limits_(limits), decoder_(query.choice(), reader.partition().partition.topic) {}
 
   Result<Stretch> oldest_first() {
     const BatchVisitor visit = [this](const ReadBatch& batch) { return visit_batch(batch, ScanOrder::oldest); };
@@ -81,6 +41,17 @@ class StretchCollector {
     return stretch_.matches.size() >= limits_.max_matches || stretch_.match_bytes >= limits_.max_bytes;
   }
 
+  // Counts a record that cannot be decoded, and treats it as no match.
+  bool matches(const record::RecordView& record) {
+    decoding::SearchOutcome outcome = query_.match(record, decoder_);
+    if (outcome.verdict == decoding::Verdict::undecodable && record.offset < limits_.tallied_from) {
+      const PartitionId partition = reader_.partition().partition.partition;
+      stretch_.undecoded.add({partition.value, record.offset.value, std::move(outcome.reason)});
+      stretch_.lowest_undecoded = std::min(stretch_.lowest_undecoded, record.offset);
+    }
+    return outcome.verdict == decoding::Verdict::match;
+  }
+
   record::Walk visit_batch(const ReadBatch& batch, ScanOrder order) {
     if (work_ >= limits_.max_bytes || (order == ScanOrder::newest && is_full())) return record::Walk::stop;
     work_ += ByteCount{std::ssize(batch.bytes)};
@@ -96,7 +67,7 @@ class StretchCollector {
 
   void add_first_matches(const ReadBatch& batch) {
     walk_records(batch, [&](const RecordInEntry& in_entry) {
-      if (!query_.matches(in_entry.record)) return record::Walk::go_on;
+      if (!matches(in_entry.record)) return record::Walk::go_on;
       if (!is_full()) return add_match(batch, in_entry);
       stopped_at_ = in_entry.record.offset;
       stretch_.last_timestamp = in_entry.record.timestamp;
@@ -110,7 +81,7 @@ class StretchCollector {
     std::deque<Offset> wanted;
     walk_records(batch, [&](const RecordInEntry& in_entry) {
       lowest_offset_ = std::min(lowest_offset_, in_entry.record.offset);
-      if (!query_.matches(in_entry.record)) return record::Walk::go_on;
+      if (!matches(in_entry.record)) return record::Walk::go_on;
       wanted.push_back(in_entry.record.offset);
       if (known + wanted.size() > limits_.max_matches) {
         stopped_at_ = next(wanted.front());
@@ -123,9 +94,20 @@ class StretchCollector {
       if (in_entry.record.offset != wanted.front()) return record::Walk::go_on;
       wanted.pop_front();
       const record::Walk added = add_match(batch, in_entry);
+      drop_older_matches(known);
       return wanted.empty() ? record::Walk::stop : added;
     });
     std::reverse(stretch_.matches.begin() + static_cast<std::ptrdiff_t>(known), stretch_.matches.end());
+  }
+
+  // Leaves the oldest matches of the current batch, which start at `first`, to the next stretch if they are too large.
+  void drop_older_matches(std::size_t first) {
+    std::vector<api::Match>& found = stretch_.matches;
+    while (found.size() > first + 1 && stretch_.match_bytes > limits_.max_bytes) {
+      stretch_.match_bytes -= response_bytes_of(found[first].record);
+      stopped_at_ = Offset{found[first].record.offset + 1};
+      found.erase(found.begin() + static_cast<std::ptrdiff_t>(first));
+    }
   }
 
   // Visits the batch's records that are within the limits.
@@ -154,9 +136,13 @@ class StretchCollector {
     api::Match& match = stretch_.matches.emplace_back();
     match.partition = reader_.partition().partition.partition.value;
     match.in_open_transaction = *outcome == TransactionOutcome::open;
-    match.record = shown_record(reader_.partition(), in_entry, place);
+    match.record = shown_record(reader_.partition(), in_entry, place, &decoder_);
     match.record.remote = !batch.location;
-    if (!in_entry.withheld) match.excerpt = excerpt_of(query_, in_entry.record);
+    if (query_.choice().is_whole) {
+      restore_whole_parts(in_entry.record, match.record);
+    } else if (!in_entry.withheld) {
+      match.excerpt = excerpt_of(query_, in_entry.record, decoder_);
+    }
     stretch_.match_bytes += response_bytes_of(match.record);
     return record::Walk::go_on;
   }
@@ -172,6 +158,7 @@ class StretchCollector {
   PartitionReader& reader_;
   const RecordQuery& query_;
   const StretchLimits& limits_;
+  RecordDecoder decoder_;
   Stretch stretch_;
   ByteCount work_{0};
   std::optional<Offset> stopped_at_;  // inside a batch
@@ -180,6 +167,18 @@ class StretchCollector {
 };
 
 }  // namespace
+
+ByteCount response_bytes_of(const api::LogRecord& record) {
+  const auto size_of = [](const std::optional<api::Bytes>& bytes) -> std::size_t {
+    if (!bytes) return 0;
+    std::size_t size = 100 + bytes->hex.size();
+    for (const auto* text : {&bytes->text, &bytes->json, &bytes->decoded}) size += *text ? (*text)->size() : 0;
+    return size;
+  };
+  std::size_t size = 200 + size_of(record.key) + size_of(record.value);
+  for (const api::RecordHeader& header : record.headers) size += header.key.size() + size_of(header.value);
+  return ByteCount{static_cast<std::int64_t>(size)};
+}
 
 Result<Stretch> scan_stretch(PartitionReader& reader, const RecordQuery& query, const StretchLimits& limits) {
   return StretchCollector(reader, query, limits).oldest_first();

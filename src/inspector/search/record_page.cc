@@ -22,10 +22,9 @@ void add_page_sentence(api::RecordPage& page, const std::string& sentence) {
 }
 
 // Adds records to the page in the order of the scan, and shrinks `range` to the offsets that have not been read.
-Result<void> collect_page_rows(PartitionReader& reader, ScanOrder order, std::size_t count, const Clock& clock,
-                               StretchLimits& range, api::RecordPage& page) {
+Result<void> collect_page_rows(PartitionReader& reader, const RecordQuery& query, ScanOrder order, std::size_t count,
+                               const Clock& clock, StretchLimits& range, api::RecordPage& page) {
   const MonotonicNs deadline = clock.monotonic() + to_ns(kRecordPageTime);
-  const RecordQuery query = RecordQuery::with_control_records();
   const OffsetDelta total = range.end - range.from;
   BackwardWalk backward;
   while (range.from < range.end && page.rows.size() < count) {
@@ -60,8 +59,10 @@ Result<void> check_records_query(const api::RecordsQuery& query) {
   return {};
 }
 
-Result<api::RecordPage> view_records(PartitionReader& reader, const api::RecordsQuery& query, const Clock& clock) {
+Result<api::RecordPage> view_records(PartitionReader& reader, const api::RecordsQuery& query, const Clock& clock,
+                                     const decoding::Decoder* decoder) {
   TRY(check_records_query(query));
+  const DecodingChoice choice = TRY(DecodingChoice::parse(decoder, query.key_format, query.value_format));
   const LogBounds& bounds = reader.bounds();
   const Offset asked{query.offset.value_or(bounds.log_start.value)};
   if (query.offset && (asked < Offset{0} || asked > bounds.log_end)) {
@@ -82,7 +83,7 @@ Result<api::RecordPage> view_records(PartitionReader& reader, const api::Records
   StretchLimits rest{.from = from, .end = end, .max_bytes = kRecordPageStretchBytes};
   // One more record tells whether there is another page.
   const auto limit = static_cast<std::size_t>(query.limit.value_or(50));
-  TRY(collect_page_rows(reader, order, limit + 1, clock, rest, page));
+  TRY(collect_page_rows(reader, RecordQuery::with_control_records(choice), order, limit + 1, clock, rest, page));
   const bool is_full = page.rows.size() > limit;
   if (is_full) page.rows.pop_back();
   const bool has_stopped = !is_full && rest.from < rest.end;

@@ -6,17 +6,20 @@
 
 namespace cordwood::inspector {
 
-ScanCursors::ScanCursors(Source& source, const Clock& clock) : source_(source), clock_(clock), created_(clock.now()) {}
+ScanCursors::ScanCursors(Source& source, const Clock& clock, const decoding::Decoder* decoder)
+    : source_(source), clock_(clock), decoder_(decoder), created_(clock.now()) {}
 
 Result<api::MatchPage> ScanCursors::search(const api::SearchQuery& query) {
-  const RecordQuery::Terms terms{query.key, query.text, query.regex.value_or(false), query.from_ms, query.end_ms};
-  const ScanOrder order = query.order == api::SearchOrder::newest ? ScanOrder::newest : ScanOrder::oldest;
-  return advance({TopicScan::Kind::search, query.topic, query.partition, terms, query.cursor, query.limit, order});
+  const DecodingChoice choice = TRY(DecodingChoice::parse(decoder_, query.key_format, query.value_format));
+  return advance({TopicScan::Kind::search, query.topic, query.partition, RecordQuery::Terms::of_search(query), choice,
+                  query.cursor, query.limit, scan_order_of(query.order)});
 }
 
 Result<api::MatchPage> ScanCursors::follow(const api::FollowQuery& query) {
-  const RecordQuery::Terms terms{.key = query.key, .text = query.text, .text_is_regex = query.regex.value_or(false)};
-  return advance({TopicScan::Kind::follow, query.topic, query.partition, terms, query.cursor, query.limit});
+  const RecordQuery::Terms terms{
+      .key = query.key, .text = query.text, .text_is_regex = query.regex.value_or(false), .fields = query.field};
+  const DecodingChoice choice = TRY(DecodingChoice::parse(decoder_, query.key_format, query.value_format));
+  return advance({TopicScan::Kind::follow, query.topic, query.partition, terms, choice, query.cursor, query.limit});
 }
 
 Result<api::MatchPage> ScanCursors::advance(const Request& request) {
@@ -31,7 +34,7 @@ Result<api::MatchPage> ScanCursors::advance(const Request& request) {
 
 Result<ScanCursors::Step> ScanCursors::find_or_start(const Request& request) {
   if (!request.cursor) {
-    RecordQuery query = TRY(RecordQuery::parse(request.terms));
+    RecordQuery query = TRY(RecordQuery::parse(request.terms, request.choice));
     TopicScan scan =
         TRY(TopicScan::start(source_, request.kind, request.order, request.topic, request.partition, std::move(query)));
     return Step{.cursor = {}, .scan = std::make_shared<const TopicScan>(std::move(scan))};

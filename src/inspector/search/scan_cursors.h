@@ -25,8 +25,8 @@ class ScanCursors {
  public:
   static constexpr std::size_t kMaxScans = 64;
 
-  // `source` and `clock` must outlive this object.
-  ScanCursors(Source& source, const Clock& clock);
+  // The arguments must outlive this object. Without a `decoder`, only the stored bytes are searched.
+  ScanCursors(Source& source, const Clock& clock, const decoding::Decoder* decoder = nullptr);
 
   // Both fail with Errc::invalid for a bad parameter, with Errc::not_found for an unknown or deleted topic, and with
   // Errc::closed for a cursor that has expired.
@@ -39,6 +39,7 @@ class ScanCursors {
     std::string topic;
     std::optional<std::int64_t> partition;
     RecordQuery::Terms terms;
+    DecodingChoice choice;
     std::optional<std::string> cursor;
     std::optional<std::int64_t> limit;
     ScanOrder order = ScanOrder::oldest;
@@ -59,6 +60,7 @@ class ScanCursors {
 
   Source& source_;
   const Clock& clock_;
+  const decoding::Decoder* const decoder_;
   const TimestampMs created_;  // part of each cursor, so that the cursors of an earlier process are rejected
   Mutex mu_;
   std::list<Stored> scans_ GUARDED_BY(mu_);  // the most recently used first

@@ -21,6 +21,9 @@ constexpr DurationMs kFollowStartTime{1'000};
 constexpr ByteCount kSliceScannedBytes{32 * MiB};
 constexpr ByteCount kSliceResponseBytes{1 * MiB};
 
+// A scan that starts with the newest records holds this much of its matches while it merges the partitions.
+constexpr ByteCount kMaxCandidateBytes{8 * MiB};
+
 constexpr ByteCount kStretchBytes{1 * MiB};
 // Each stretch decompresses its first batch again, so it should be allowed more than a match or two.
 constexpr std::size_t kMinStretchMatches = 10;
@@ -158,7 +161,8 @@ Result<Stretch> TopicScan::try_read_stretch(Slice& slice, Position& position, Sc
     position.next = std::clamp(found, position.next, position.end);
     position.seek_time.reset();
   }
-  const StretchLimits limits{position.next, position.end, max_matches, kStretchBytes};
+  StretchLimits limits{position.next, position.end, max_matches, kStretchBytes};
+  if (order == ScanOrder::newest) limits.tallied_from = position.tallied_from;
   return order == ScanOrder::oldest ? scan_stretch(*reader, query_, limits)
                                     : scan_stretch_backward(*reader, query_, limits, position.backward);
 }
@@ -173,6 +177,8 @@ Stretch TopicScan::read_stretch(Slice& slice, Position& position, ScanOrder orde
   }
   slice.has_read = true;
   slice.page.scanned_bytes += stretch->scanned_bytes.value;
+  undecoded_.add(stretch->undecoded);
+  position.tallied_from = std::min(position.tallied_from, stretch->lowest_undecoded);
   position.is_visited = true;
   (order == ScanOrder::oldest ? position.next : position.end) = stretch->next;
   if (!position.uses_replica) position.trouble.reset();
@@ -212,8 +218,15 @@ void TopicScan::read_newest_first(Slice& slice) {
     api::Match match;
   };
   std::vector<Candidate> candidates;  // the newest first
+  ByteCount candidate_bytes{0};
+  const auto is_full = [&] { return candidates.size() >= slice.limit || candidate_bytes >= kMaxCandidateBytes; };
+  const auto is_overfull = [&] {
+    return candidates.size() > slice.limit ||
+           (is_full() && candidate_bytes - response_bytes_of(candidates.back().match.record) >= kMaxCandidateBytes);
+  };
   const auto put_back_last = [&] {
     const Candidate& last = candidates.back();
+    candidate_bytes -= response_bytes_of(last.match.record);
     last.position->end = std::max(last.position->end, Offset{last.match.record.offset + 1});
     last.position->reached = last.time;
     candidates.pop_back();
@@ -223,11 +236,12 @@ void TopicScan::read_newest_first(Slice& slice) {
     if (position.is_readable()) queue.emplace(position.reached, &position);
   }
   while (!queue.empty()) {
-    if (candidates.size() == slice.limit && queue.top().first <= candidates.back().time) break;
+    if (is_full() && queue.top().first <= candidates.back().time) break;
     const std::size_t share = slice.share(queue.size());
     Position& position = *queue.top().second;
     queue.pop();
     Stretch stretch = read_stretch(slice, position, ScanOrder::newest, share);
+    candidate_bytes += stretch.match_bytes;
     for (api::Match& match : stretch.matches) {
       position.reached = std::min(position.reached, TimestampMs{match.record.timestamp_ms});
       candidates.push_back({position.reached, &position, std::move(match)});
@@ -235,7 +249,7 @@ void TopicScan::read_newest_first(Slice& slice) {
     position.reached = std::min(position.reached, stretch.last_timestamp.value_or(position.reached));
     if (position.is_readable()) queue.emplace(position.reached, &position);
     std::ranges::stable_sort(candidates, std::greater(), &Candidate::time);
-    while (candidates.size() > slice.limit) put_back_last();
+    while (is_overfull()) put_back_last();
     if (slice.is_over()) break;
   }
   // A follower gets only this one slice for its first records.
@@ -290,6 +304,7 @@ void TopicScan::describe_progress(api::MatchPage& page) const {
     if (position.trouble) retrying.push_back({position.partition.value, position.trouble->reason});
   }
   coverage_.describe(topic_, remaining, std::move(retrying), page);
+  undecoded_.describe(page);
   page.caught_up = kind_ == Kind::search ? is_finished() && !page.incomplete
                                          : std::ranges::none_of(positions_, &Position::is_readable);
 }

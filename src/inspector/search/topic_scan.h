@@ -67,6 +67,7 @@ class TopicScan {
     std::optional<Trouble> trouble;
     TimestampMs reached{0};  // decides which partition is read next
     BackwardWalk backward;
+    Offset tallied_from{INT64_MAX};  // see StretchLimits
 
     bool has_work() const { return next < end || !is_visited; }
     bool is_readable() const { return bounds && has_work(); }
@@ -101,6 +102,7 @@ class TopicScan {
   std::optional<PartitionId> only_partition_;
   std::vector<Position> positions_;  // by partition
   ScanCoverage coverage_;
+  UndecodedTally undecoded_;
   bool is_following_ = false;  // a follower has returned its first page
 };
 

@@ -10,6 +10,7 @@
 #include "broker/directory_claim.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/topic_name.h"
+#include "datadir/schemas/stored_schemas.h"
 #include "inspector/settings/broker_settings_view.h"
 #include "inspector/sources/internal_topic.h"
 #include "inspector/sources/settings_text.h"
@@ -324,6 +325,10 @@ std::shared_ptr<const DirectorySource::Look> DirectorySource::look() {
     why_old_ = fresh.error().message();
   }
   return look_;
+}
+
+decoding::SchemaFeed DirectorySource::schemas_feed(std::string topic) {
+  return offline::stored_schemas_feed(fs_, look()->data, std::move(topic));
 }
 
 bool DirectorySource::is_of_secured_broker() {

@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/mutex.h"
 #include "base/random.h"
+#include "decoding/schemas/schema_feed.h"
 #include "inspector/sources/directory_groups.h"
 #include "inspector/sources/directory_transactions.h"
 #include "inspector/sources/source.h"
@@ -31,6 +32,8 @@ class DirectorySource final : public Source {
 
   // Whether the metadata or the config file shows that the data is that of a broker with ACLs, TLS or SASL.
   bool is_of_secured_broker();
+  // Reads a registry's topic from the files as they are at each call, so it does not wait for this source to refresh.
+  decoding::SchemaFeed schemas_feed(std::string topic);
 
   api::Mode mode() const override { return api::Mode::directory; }
   api::About about() override;

@@ -118,6 +118,12 @@ struct TopicShape {
 // The inspector treats these topics as internal: it lists them last and does not change them.
 inline bool has_internal_name(std::string_view topic) { return topic.starts_with("__"); }
 
+// Reads the parameters `topic` and `partition`. Fails with Errc::invalid.
+inline Result<TopicPartition> partition_named(const std::string& topic, std::int64_t partition) {
+  if (partition < 0 || partition > INT32_MAX) return Error{Errc::invalid, "partition: must be 0 or more"};
+  return TopicPartition{topic, PartitionId{static_cast<std::int32_t>(partition)}};
+}
+
 class Source {
  public:
   virtual ~Source() = default;

@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/crc32c.h"
+#include "inspector/contents/record_decoder.h"
 #include "inspector/sentences.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/views.h"
@@ -212,7 +213,8 @@ Result<api::Batch> withhold_unverified(api::Batch batch, const OpenSegment& open
 
 }  // namespace
 
-Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& query) {
+Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& query, const decoding::Decoder* decoder) {
+  RecordDecoder record_decoder(TRY(DecodingChoice::parse(decoder, query.key_format, query.value_format)), at.partition.topic);
   const std::int64_t from = query.from.value_or(0);
   const std::int64_t limit = query.limit.value_or(50);
   if (from < 0) return Error{Errc::invalid, "from: must be 0 or more"};
@@ -293,7 +295,7 @@ Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& quer
     const auto walked = each_record(at, bytes, info.magic, [&](const RecordInEntry& record) {
       if (is_legacy && seen == 0) batch.base = record.record.offset.value;
       inflated += record.size.value;
-      if (seen >= from && static_cast<std::int64_t>(batch.records.size()) < limit) batch.records.push_back(shown_record(at, record, place));
+      if (seen >= from && static_cast<std::int64_t>(batch.records.size()) < limit) batch.records.push_back(shown_record(at, record, place, &record_decoder));
       ++seen;
       // Of the old formats nobody counted them.
       return !is_legacy && static_cast<std::int64_t>(batch.records.size()) == limit ? record::Walk::stop : record::Walk::go_on;

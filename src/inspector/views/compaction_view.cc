@@ -5,6 +5,7 @@
 #include <string>
 #include <unordered_map>
 
+#include "inspector/contents/record_decoder.h"
 #include "inspector/sentences.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/records_view.h"
@@ -164,7 +165,9 @@ struct KeySeen {
 
 }  // namespace
 
-Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const api::CompactionKeysQuery& query, TimestampMs now) {
+Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const api::CompactionKeysQuery& query, TimestampMs now,
+                                                    const decoding::Decoder* decoder) {
+  RecordDecoder record_decoder(TRY(DecodingChoice::parse(decoder, query.key_format, std::nullopt)), at.partition.topic);
   const std::int64_t limit = query.limit.value_or(50);
   if (limit < 1 || limit > 200) return Error{Errc::invalid, "limit: must be 1 to 200"};
   const ExtentAt extent = TRY(extent_of(at));
@@ -263,6 +266,7 @@ Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const
     const auto& [name, seen] = *by_dead_bytes[i].second;
     api::KeyHistory row;
     row.key = shown_bytes(as_bytes(name));
+    record_decoder.describe({.key = as_bytes(name)}, decoding::Part::key, row.key);
     row.offsets.assign(seen.offsets.begin(), seen.offsets.end());
     row.records = seen.records;
     row.tombstone = seen.tombstone;

@@ -6,6 +6,7 @@
 #include "broker/metadata/topic_name.h"
 #include "client/producer/partitioner.h"
 #include "datadir/internal_records.h"
+#include "inspector/contents/record_decoder.h"
 #include "inspector/sentences.h"
 #include "inspector/sources/settings_text.h"
 #include "inspector/views/partition_files.h"
@@ -276,9 +277,10 @@ void add_end(const PartitionAt& at, const ExtentAt& extent, const FoundLogRecord
 
 }  // namespace
 
-Result<api::Life> view_life(const PartitionAt& at, const api::LifeQuery& query, TimestampMs now) {
+Result<api::Life> view_life(const PartitionAt& at, const api::LifeQuery& query, TimestampMs now, const decoding::Decoder* decoder) {
+  RecordDecoder record_decoder(TRY(DecodingChoice::parse(decoder, query.key_format, query.value_format)), at.partition.topic);
   const ExtentAt extent = TRY(extent_of(at));
-  const FoundLogRecord found = TRY(find_log_record(at, extent, Offset{query.offset}));
+  const FoundLogRecord found = TRY(find_log_record(at, extent, Offset{query.offset}, record_decoder));
   api::Life life;
   life.record = found.record;
   Steps steps(life.steps);

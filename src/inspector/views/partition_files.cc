@@ -9,6 +9,7 @@
 #include "client/producer/partitioner.h"
 #include "datadir/internal_records.h"
 #include "datadir/rendering.h"
+#include "inspector/contents/record_decoder.h"
 #include "record/control_record.h"
 #include "record/legacy.h"
 #include "record/record_walk.h"
@@ -404,7 +405,7 @@ api::Bytes shown_bytes(BytesView bytes) {
   return shown;
 }
 
-api::LogRecord shown_record(const PartitionAt& at, const RecordInEntry& in_entry, const RecordPlace& place) {
+api::LogRecord shown_record(const PartitionAt& at, const RecordInEntry& in_entry, const RecordPlace& place, RecordDecoder* decoder) {
   constexpr std::size_t kMostHeaders = 100;
   const record::RecordView& record = in_entry.record;
   api::LogRecord shown;
@@ -449,6 +450,8 @@ api::LogRecord shown_record(const PartitionAt& at, const RecordInEntry& in_entry
     return shown;
   }
   if (record.key && at.topic_partitions > 0) shown.partition_of_key = client::partition_of_key(*record.key, at.topic_partitions);
+  if (decoder != nullptr && shown.key) decoder->describe(record, decoding::Part::key, *shown.key);
+  if (decoder != nullptr && shown.value) decoder->describe(record, decoding::Part::value, *shown.value);
   if (offline::is_internal_topic(at.partition.topic)) {
     if (std::optional<std::string> decoded = offline::decode_internal_record(at.partition.topic, record.key, record.value)) {
       api::Bytes* carrier = shown.value ? &*shown.value : shown.key ? &*shown.key : nullptr;

@@ -30,6 +30,8 @@
 
 namespace cordwood::inspector {
 
+class RecordDecoder;
+
 // The largest batch that is read whole, and what its records may inflate to.
 inline constexpr ByteCount kLargestShownBatch{64 * MiB};
 inline constexpr record::DecompressionLimits kInspectorLimits{.largest_batch = kLargestShownBatch, .largest_record = kLargestShownBatch};
@@ -165,7 +167,8 @@ struct RecordPlace {
   bool control = false;
   bool aborted = false;
 };
-api::LogRecord shown_record(const PartitionAt& at, const RecordInEntry& record, const RecordPlace& place);
+api::LogRecord shown_record(const PartitionAt& at, const RecordInEntry& record, const RecordPlace& place,
+                            RecordDecoder* decoder = nullptr);
 api::Bytes shown_bytes(BytesView bytes);
 
 // --- words ---

@@ -79,7 +79,7 @@ Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset
   return walk;
 }
 
-Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& extent, Offset offset) {
+Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& extent, Offset offset, RecordDecoder& decoder) {
   if (offset < Offset{0}) return Error{Errc::invalid, "offset: must be 0 or more"};
   if (offset < extent.log_start) {
     return Error{Errc::not_found,
@@ -100,7 +100,7 @@ Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& ex
       if (record.record.offset < offset) return record::Walk::go_on;
       if (record.record.offset == offset) {
         found.emplace();
-        found->record = shown_record(at, record, place);
+        found->record = shown_record(at, record, place, &decoder);
         found->batch = entry.info;
         found->header = entry.header;
         found->segment = entry.open.at;

@@ -40,6 +40,6 @@ struct FoundLogRecord {
   bool has_value = true;
   std::string problem;  // of its batch; empty where there is none
 };
-Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& extent, Offset offset);
+Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& extent, Offset offset, RecordDecoder& decoder);
 
 }  // namespace cordwood::inspector

@@ -11,6 +11,10 @@
 #include "inspector/api.h"
 #include "inspector/sources/partition_at.h"
 
+namespace cordwood::decoding {
+class Decoder;
+}
+
 namespace cordwood::inspector {
 
 class PartitionChecks;
@@ -24,12 +28,15 @@ struct PartitionLook {
 
 Result<api::Partition> view_partition(const PartitionAt& at, const api::PartitionQuery& query, const PartitionLook& look, TimestampMs now);
 Result<api::SegmentMap> view_segment_map(const PartitionAt& at, const api::SegmentMapQuery& query, SegmentMaps& maps);
-Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& query);
+// Without a `decoder`, the views leave keys and values as they are stored.
+Result<api::Batch> view_batch(const PartitionAt& at, const api::BatchQuery& query, const decoding::Decoder* decoder = nullptr);
 Result<api::IndexPage> view_index(const PartitionAt& at, const api::IndexQuery& query);
 Result<api::Lookup> view_lookup(const PartitionAt& at, const api::LookupQuery& query, const Clock& clock);
 Result<api::Retention> view_retention(const PartitionAt& at, const api::RetentionQuery& query, TimestampMs now);
 Result<api::Compaction> view_compaction(const PartitionAt& at, const api::CompactionQuery& query, TimestampMs now);
-Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const api::CompactionKeysQuery& query, TimestampMs now);
-Result<api::Life> view_life(const PartitionAt& at, const api::LifeQuery& query, TimestampMs now);
+Result<api::CompactionPreview> view_compaction_keys(const PartitionAt& at, const api::CompactionKeysQuery& query, TimestampMs now,
+                                                    const decoding::Decoder* decoder = nullptr);
+Result<api::Life> view_life(const PartitionAt& at, const api::LifeQuery& query, TimestampMs now,
+                            const decoding::Decoder* decoder = nullptr);
 
 }  // namespace cordwood::inspector

@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <pthread.h>
 #include <sys/socket.h>
 #include <zlib.h>
@@ -25,11 +26,13 @@
 #include <functional>
 #include <list>
 #include <optional>
+#include <sstream>
 #include <thread>
 #include <utility>
 
 #include "base/clock.h"
 #include "base/mutex.h"
+#include "net/http/body_source.h"
 #include "net/http/http_stream.h"
 #include "security/transport/address.h"
 
@@ -246,6 +249,7 @@ struct HttpServer::Impl {
   std::list<Session*> sessions;  // the oldest first
   std::list<Session*> probes;    // the same for the connections that found no free slot
   std::size_t stream_count = 0;
+  std::size_t body_source_count = 0;
   std::size_t body_bytes = 0;  // the sum of what the sessions have reserved
 };
 
@@ -259,6 +263,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
   ~Session() {
     list_.erase(place_);
     server_.body_bytes -= body_bytes_;
+    if (body_source_) --server_.body_source_count;
     if (!events_) return;
     --server_.stream_count;
     if (server_.stream_count > 0 || server_.stopping) return;
@@ -343,6 +348,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     const bool is_probe = &list_ == &server_.probes;
     keeps_alive_ = message.keep_alive() && !is_probe;
     head_only_ = message.method() == http::verb::head;
+    takes_chunks_ = message.version() >= 11;
     if (message.method() != http::verb::get && !head_only_ && message.method() != http::verb::post) {
       HttpAnswer answer = problem(405, "only GET, HEAD and POST are supported");
       answer.headers.emplace_back("Allow", "GET, HEAD, POST");
@@ -435,6 +441,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
 
   void send(HttpAnswer answer) {
     if (server_.stopping) return close();
+    if (auto source = std::dynamic_pointer_cast<BodySource>(answer.stream)) return send_pieces(answer, std::move(source));
     if (answer.stream) {
       if (server_.stream_count >= server_.options.max_streams) {
         answer = problem(503, "too many event streams are open");
@@ -465,6 +472,54 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     write(std::move(response));
   }
 
+  // The connection ends with the body, which is how an HTTP/1.0 client learns of its end.
+  void send_pieces(const HttpAnswer& answer, std::shared_ptr<BodySource> source) {
+    if (server_.body_source_count >= BodySource::kMaxOpen) return send_retry_later("too many downloads are in progress");
+    keeps_alive_ = false;
+    if (!head_only_) {
+      ++server_.body_source_count;
+      body_source_ = std::move(source);
+    }
+    http::response<http::empty_body> response(static_cast<http::status>(answer.status), 11);
+    set_headers(response, answer);
+    response.keep_alive(false);
+    response.chunked(takes_chunks_);
+    // Beast would end a chunked message right after its header.
+    std::ostringstream header;
+    header << response.base();
+    write_piece(std::move(header).str(), head_only_);
+  }
+
+  // A search may have nothing to write for a long time, so a failed write would come too late.
+  bool has_client_left() {
+    pollfd socket{.fd = stream_.tcp().socket().native_handle(), .events = POLLRDHUP, .revents = 0};
+    return ::poll(&socket, 1, 0) > 0;
+  }
+
+  void request_piece() {
+    server_.workers.post([self = shared_from_this()]() mutable {
+      Impl& server = self->server_;
+      auto piece = std::make_shared<std::optional<std::string>>(self->body_source_->next());
+      asio::post(server.io, [self = std::move(self), piece] { self->send_piece(std::move(*piece)); });
+    });
+  }
+
+  void send_piece(std::optional<std::string> piece) {
+    if (server_.stopping || (piece && piece->empty() && has_client_left())) return close();
+    if (!piece) return write_piece(takes_chunks_ ? "0\r\n\r\n" : "", true);
+    if (piece->empty()) return request_piece();
+    write_piece(takes_chunks_ ? fmt::format("{:x}\r\n{}\r\n", piece->size(), *piece) : std::move(*piece), false);
+  }
+
+  void write_piece(std::string bytes, bool is_last) {
+    piece_ = std::move(bytes);
+    stream_.tcp().expires_after(chrono_of(server_.options.write_timeout));
+    asio::async_write(stream_, asio::buffer(piece_), [self = shared_from_this(), is_last](ErrorCode error, std::size_t) {
+      if (error || is_last) return self->close();
+      self->request_piece();
+    });
+  }
+
   void listen() {
     stream_.tcp().expires_never();
     notice_end();
@@ -492,6 +547,9 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
   bool head_only_ = false;
   std::shared_ptr<EventStream> events_;
   std::string event_;
+  bool takes_chunks_ = false;
+  std::shared_ptr<BodySource> body_source_;  // only next() runs on a worker
+  std::string piece_;
   bool writing_ = false;
   std::array<char, 256> unwanted_{};
 };

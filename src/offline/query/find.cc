@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "command/command.h"
+#include "command/decoding_options.h"
 #include "command/help.h"
 #include "datadir/data_directory.h"
 #include "datadir/record_walk.h"
@@ -86,20 +87,15 @@ constexpr cli::OptionSpec kFindOptions[] = {
     {.name = "schemas-from",
      .argument = "DIR",
      .help = "read the registry's topic from this directory or backup instead of the searched one"},
-    {.name = "schemas-topic", .argument = "TOPIC", .help = "name of the registry's topic", .default_text = "_schemas"},
-    {.name = "schema-registry", .argument = "URL", .help = "fetch schemas from this registry instead of its topic"},
-    {.name = "ca-file", .argument = "FILE", .help = "PEM file with the certificate authority of the registry"},
-    {.name = "key-schema", .argument = "FILE", .help = "schema of the keys: an .avsc, .proto or .json file"},
-    {.name = "key-message", .argument = "NAME", .help = "Protobuf message in --key-schema (default: the first)"},
-    {.name = "value-schema", .argument = "FILE", .help = "schema of the values: an .avsc, .proto or .json file"},
-    {.name = "value-message", .argument = "NAME", .help = "Protobuf message in --value-schema (default: the first)"},
-    {.name = "schema-files",
-     .argument = "PATH",
-     .help = "schema file or folder of them, with names such as 17.avsc (an id) or orders-value.proto",
-     .repeatable = true},
-    {.name = "decode-config",
-     .argument = "FILE",
-     .help = "properties file with settings for decoding, such as basic.auth.user.info and schema.registry.ssl.*"},
+    cli::kSchemasTopicOption,
+    cli::kSchemaRegistryOption,
+    cli::kRegistryCaFileOption,
+    cli::kKeySchemaOption,
+    cli::kKeyMessageOption,
+    cli::kValueSchemaOption,
+    cli::kValueMessageOption,
+    cli::kSchemaFilesOption,
+    cli::kDecodeConfigOption,
     {.name = "no-decode", .help = "do not decode the records of internal topics"},
     {.name = "verbatim", .help = "with --format csv or raw: do not escape formulas, binary data or control characters"},
     {.name = "to",

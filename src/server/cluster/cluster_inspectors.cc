@@ -95,7 +95,8 @@ void ClusterInspectors::serve_stopped(const broker::Config& config) {
                                                            .environment = environment_,
                                                            .rules = endpoint->rules(),
                                                            .version = version_text(),
-                                                           .cluster = cluster_});
+                                                           .cluster = cluster_,
+                                                           .schemas = process_.schema_settings()});
   node::MonitoringService& serving = *service;
   endpoint->serve(std::move(service));
   serving.set_ready(false);

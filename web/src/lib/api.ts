@@ -884,6 +884,13 @@ export interface SegmentMap {
   damage: Damage[];
 }
 
+export type DecodingStatus =
+  | 'decoded' // `decoded` has the value
+  | 'by_field_number' // `decoded` has Protobuf without its schema, with field numbers as names
+  | 'text' // the bytes are plain text or empty, so there is nothing to decode
+  | 'unrecognized' // nothing says how the bytes are encoded, as with a key that is a long; choosing a format may help
+  | 'failed'; // the schema is unavailable, the bytes do not match it or the chosen format, or a limit is exceeded
+
 /** A key, value or header value. The contents are untrusted, so display them as text. */
 export interface Bytes {
   /** the full size */
@@ -894,12 +901,24 @@ export interface Bytes {
   hex: string;
   /** the text again, if it is one complete JSON value */
   json: string | null;
-  /** for internal topics and markers, the decoded record as JSON */
+  /** the decoded value as JSON on one line, up to 16 KiB; for internal topics and markers, the decoded record. Its numbers may have more digits than a double holds */
   decoded: string | null;
   /** whether only the beginning is returned */
   truncated: boolean;
   /** true for a secret or unreadable record of the metadata log, which has no text, hex or json */
   withheld: boolean;
+  /** whether `decoded` is cut off, so that it is not valid JSON; the download with `decoded=true` has all of it */
+  decoded_truncated: boolean;
+  /** the outcome of decoding; null for headers, excerpts, markers and the records of internal topics */
+  decoding: DecodingStatus | null;
+  /** the format that was read or tried: json, avro, protobuf, or another name of `key_format` */
+  format: string | null;
+  /** the schema id of Confluent's framing, even if that schema is unknown */
+  schema_id: number | null;
+  /** the schema's GUID, if a header names the schema that way */
+  schema_guid: string | null;
+  /** a lower-case clause that says why the bytes were not decoded, or why they were decoded without their schema */
+  decoding_problem: string | null;
 }
 
 export interface RecordHeader {
@@ -1064,6 +1083,8 @@ export interface Excerpt {
   position: number;
   /** the excerpt */
   bytes: Bytes;
+  /** whether it is from a decoded name, string or number; `position` then counts from the start of that */
+  decoded: boolean;
 }
 
 export interface Match {
@@ -1073,7 +1094,7 @@ export interface Match {
   in_open_transaction: boolean;
   /** the record */
   record: LogRecord;
-  /** present if the text occurs only beyond the first 1 KiB of a key, value or header */
+  /** present if the text occurs only in the decoded key or value, or beyond the first 1 KiB of a key, value or header */
   excerpt: Excerpt | null;
 }
 
@@ -1082,6 +1103,16 @@ export interface UnreadPart {
   /** the partition number */
   partition: number;
   /** what was not read, and why */
+  reason: string;
+}
+
+/** A record that a search could not test, because it could not be decoded. */
+export interface UndecodedRecord {
+  /** the partition number */
+  partition: number;
+  /** the record's offset */
+  offset: Long;
+  /** a lower-case clause, such as "schema 9 is unknown: there is no topic _schemas" */
   reason: string;
 }
 
@@ -1119,7 +1150,15 @@ export interface MatchPage {
   unread_total: number;
   /** up to 100 partitions that cannot be read at the moment; a search gives them up after 15 seconds, and a follow keeps trying */
   retrying: UnreadPart[];
+  /** the records of this and all earlier steps that might match but could not be decoded; they do not set `incomplete` */
+  undecoded_total: number;
+  /** up to 3 of them, with different reasons */
+  undecoded: UndecodedRecord[];
 }
+
+export type ExportFormat =
+  | 'jsonl' // JSON Lines: one object per record
+  | 'csv'; // CSV with a heading; text that a spreadsheet would run as a formula gets a leading apostrophe
 
 export type LookupStepKind =
   | 'bounds' // the offset is compared with the log start and end
@@ -2359,6 +2398,10 @@ export interface BatchQuery {
   from?: number;
   /** the maximum number of records, 1 to 200 (default 50) */
   limit?: number;
+  /** how keys are read: auto (the default), json, avro, protobuf, string, hex, short, int, long, float, double or uuid */
+  key_format?: string;
+  /** how values are read, with the names of `key_format` */
+  value_format?: string;
 }
 
 /** Decodes one batch. */
@@ -2395,18 +2438,54 @@ export interface RecordsQuery {
   limit?: number;
   /** return the last `limit` records below this offset; any value beyond the end gives the newest records */
   before?: Long;
+  /** how keys are read: auto (the default), json, avro, protobuf, string, hex, short, int, long, float, double or uuid */
+  key_format?: string;
+  /** how values are read, with the names of `key_format` */
+  value_format?: string;
 }
 
 /** Reads records in offset order, from the partition's leader unless this broker has an in-sync replica. A page that took too long to fill is short or empty, and has a `next` or `previous`. */
 export const records = (query: RecordsQuery, signal?: AbortSignal): Promise<RecordPage> =>
   get<RecordPage>(address('/api/v1/topics/{topic}/partitions/{partition}/records', ['topic', 'partition'], { ...query }), signal);
 
+export interface RecordKeyQuery {
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+  /** the record's offset */
+  offset: Long;
+  /** return the whole decoded JSON instead of the stored bytes; the status is 409 for plain text and for bytes that cannot be decoded */
+  decoded?: boolean;
+  /** how keys are read: auto (the default), json, avro, protobuf, string, hex, short, int, long, float, double or uuid */
+  key_format?: string;
+}
+
+/** Downloads the exact bytes of a key, also from another broker. The status is 404 if it is null, and 409 if it is withheld or its batch is corrupt. */
+export const recordKeyAddress = (query: RecordKeyQuery): string => address('/api/v1/topics/{topic}/partitions/{partition}/records/{offset}/key', ['topic', 'partition', 'offset'], { ...query });
+
+export interface RecordValueQuery {
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+  /** the record's offset */
+  offset: Long;
+  /** return the whole decoded JSON instead of the stored bytes; the status is 409 for plain text and for bytes that cannot be decoded */
+  decoded?: boolean;
+  /** how values are read: auto (the default), json, avro, protobuf, string, hex, short, int, long, float, double or uuid */
+  value_format?: string;
+}
+
+/** Downloads the exact bytes of a value, also from another broker. The status is 404 if it is null, and 409 if it is withheld or its batch is corrupt. */
+export const recordValueAddress = (query: RecordValueQuery): string => address('/api/v1/topics/{topic}/partitions/{partition}/records/{offset}/value', ['topic', 'partition', 'offset'], { ...query });
+
 export interface SearchQuery {
   /** the topic's name */
   topic: string;
-  /** only records with exactly this key */
+  /** only records with exactly this key, as stored or as decoded; with a `key_format` such as long or hex, write it in that format */
   key?: string;
-  /** only records whose key, value or a header contains this text, ignoring case; up to 1,000 bytes */
+  /** only records whose key, value or a header contains this text, as stored or as decoded, ignoring case; up to 1,000 bytes */
   text?: string;
   /** treat `text` as a case-sensitive RE2 regular expression */
   regex?: boolean;
@@ -2422,6 +2501,12 @@ export interface SearchQuery {
   limit?: number;
   /** where the search starts (default `oldest`) */
   order?: SearchOrder;
+  /** only records whose decoded value meets all of these conditions, such as customer.id=17, items[0].price>=9.90 or key:id=17; up to 32 */
+  field?: string[];
+  /** how keys are read: auto (the default), json, avro, protobuf, string, hex, short, int, long, float, double or uuid */
+  key_format?: string;
+  /** how values are read, with the names of `key_format` */
+  value_format?: string;
 }
 
 /** Searches all partitions of a topic, also those on other brokers. Repeat the request with the returned cursor until that is null. To cancel, stop sending requests. */
@@ -2431,9 +2516,9 @@ export const search = (query: SearchQuery, signal?: AbortSignal): Promise<MatchP
 export interface FollowQuery {
   /** the topic's name */
   topic: string;
-  /** only records with exactly this key */
+  /** only records with exactly this key, as stored or as decoded; with a `key_format` such as long or hex, write it in that format */
   key?: string;
-  /** only records whose key, value or a header contains this text, ignoring case; up to 1,000 bytes */
+  /** only records whose key, value or a header contains this text, as stored or as decoded, ignoring case; up to 1,000 bytes */
   text?: string;
   /** treat `text` as a case-sensitive RE2 regular expression */
   regex?: boolean;
@@ -2443,11 +2528,49 @@ export interface FollowQuery {
   cursor?: string;
   /** the maximum number of rows, 1 to 200 (default 50) */
   limit?: number;
+  /** only records whose decoded value meets all of these conditions, such as customer.id=17, items[0].price>=9.90 or key:id=17; up to 32 */
+  field?: string[];
+  /** how keys are read: auto (the default), json, avro, protobuf, string, hex, short, int, long, float, double or uuid */
+  key_format?: string;
+  /** how values are read, with the names of `key_format` */
+  value_format?: string;
 }
 
 /** Follows all partitions of a topic, starting with its 20 newest records, or with a filter the newest matches in its last 32 MiB. Repeat the request with the returned cursor to get new records, up to the last stable offset. */
 export const follow = (query: FollowQuery, signal?: AbortSignal): Promise<MatchPage> =>
   get<MatchPage>(address('/api/v1/topics/{topic}/follow', ['topic'], { ...query }), signal);
+
+export interface ExportSearchQuery {
+  /** the topic's name */
+  topic: string;
+  /** only records with exactly this key, as stored or as decoded; with a `key_format` such as long or hex, write it in that format */
+  key?: string;
+  /** only records whose key, value or a header contains this text, as stored or as decoded, ignoring case; up to 1,000 bytes */
+  text?: string;
+  /** treat `text` as a case-sensitive RE2 regular expression */
+  regex?: boolean;
+  /** only records with this timestamp or a later one */
+  from_ms?: number;
+  /** only records with an earlier timestamp */
+  end_ms?: number;
+  /** only this partition */
+  partition?: number;
+  /** the maximum number of records (default: all) */
+  limit?: number;
+  /** where the search starts (default `oldest`) */
+  order?: SearchOrder;
+  /** only records whose decoded value meets all of these conditions, such as customer.id=17, items[0].price>=9.90 or key:id=17; up to 32 */
+  field?: string[];
+  /** how keys are read: auto (the default), json, avro, protobuf, string, hex, short, int, long, float, double or uuid */
+  key_format?: string;
+  /** how values are read, with the names of `key_format` */
+  value_format?: string;
+  /** the file format (default `jsonl`) */
+  format?: ExportFormat;
+}
+
+/** Runs a search to its end, and downloads the matches with their whole decoded keys and values. If matches may be missing, the last line says why: it has `"incomplete":true` in JSON Lines, and the topic `# incomplete` in CSV. The status is 503 while 8 large downloads are in progress. */
+export const exportSearchAddress = (query: ExportSearchQuery): string => address('/api/v1/topics/{topic}/search/export', ['topic'], { ...query });
 
 export interface LookupQuery {
   /** the topic's name */
@@ -2501,6 +2624,8 @@ export interface CompactionKeysQuery {
   partition: number;
   /** the maximum number of keys, 1 to 200 (default 50) */
   limit?: number;
+  /** how keys are read: auto (the default), json, avro, protobuf, string, hex, short, int, long, float, double or uuid */
+  key_format?: string;
 }
 
 /** Shows what compaction would keep of each key. */
@@ -2514,6 +2639,10 @@ export interface LifeQuery {
   partition: number;
   /** the record's offset */
   offset: Long;
+  /** how keys are read: auto (the default), json, avro, protobuf, string, hex, short, int, long, float, double or uuid */
+  key_format?: string;
+  /** how values are read, with the names of `key_format` */
+  value_format?: string;
 }
 
 /** Traces one record from the producer to its deletion. */
@@ -2744,7 +2873,8 @@ function address(path: string, places: string[], query: { [name: string]: unknow
   for (const name of places) filled = filled.replace(`{${name}}`, encodeURIComponent(String(query[name])));
   const rest = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
-    if (!places.includes(name) && value !== undefined && value !== null) rest.set(name, String(value));
+    if (places.includes(name) || value === undefined || value === null) continue;
+    for (const item of Array.isArray(value) ? value : [value]) rest.append(name, String(item));
   }
   const text = rest.toString();
   return text === '' ? filled : `${filled}?${text}`;

@@ -30,6 +30,8 @@ function topic(perStep: number, asked: (string | undefined)[] = []): Step {
       unread: [],
       unread_total: 0,
       retrying: [],
+      undecoded_total: 0,
+      undecoded: [],
     };
     return page;
   };

@@ -11,7 +11,21 @@ function bytesOf(text: string, json: string | null = null): Bytes {
     .slice(0, 1024)
     .map((byte) => byte.toString(16).padStart(2, '0'))
     .join('');
-  return { size_bytes: all.length, text, hex, json, decoded: null, truncated: false, withheld: false };
+  return {
+    size_bytes: all.length,
+    text,
+    hex,
+    json,
+    decoded: null,
+    truncated: false,
+    withheld: false,
+    decoded_truncated: false,
+    decoding: null,
+    format: null,
+    schema_id: null,
+    schema_guid: null,
+    decoding_problem: null,
+  };
 }
 
 const recordOf = (key: Bytes, value: Bytes): LogRecord => ({
@@ -59,7 +73,7 @@ it.each([
 });
 
 it('shows the excerpt of a search', () => {
-  const excerpt = { part: 'value', position: 9000, bytes: bytesOf('a needle') };
+  const excerpt = { part: 'value', position: 9000, bytes: bytesOf('a needle'), decoded: false };
   render(RecordRow, { ...plain, record: recordOf(bytesOf('k'), bytesOf('v')), excerpt });
   expect(screen.getByLabelText('match as text').textContent).toBe('a needle');
 });
