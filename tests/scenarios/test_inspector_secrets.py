@@ -84,7 +84,7 @@ def get(url):
         with urllib.request.urlopen(
             urllib.request.Request(url, headers={"Authorization": f"Bearer {TOKEN}"}), timeout=60
         ) as response:
-            return response.read().decode()
+            return response.read().decode(errors="replace")
     except urllib.error.HTTPError as error:
         return error.read().decode()
 
@@ -95,7 +95,11 @@ def all_views(url, segment, topic="__cluster_metadata"):
     records = get(f"{partition}/records?offset=0&limit=200")
     views = [records, get(f"{url}/api/v1/about"), get(partition), get(f"{partition}/compaction/keys")]
     views += [get(f"{partition}/records/{row['offset']}/life") for row in json.loads(records)["rows"]]
-    views += [get(f"{url}/api/v1/topics/{topic}/{scan}?limit=200") for scan in ("search", "follow")]
+    views += [get(f"{url}/api/v1/topics/{topic}/{scan}?limit=200") for scan in ("search", "follow", "search/export")]
+    downloads = ("value", "key", "value?decoded=true", "value?decoded=true&value_format=hex")
+    views += [
+        get(f"{partition}/records/{row['offset']}/{end}") for row in json.loads(records)["rows"] for end in downloads
+    ]
     content = segment.read_bytes()
     first_secret = content.index(SECRET)
     positions = [*range(first_secret - 61, first_secret + 1), *range(0, len(content), 40)]
@@ -123,6 +127,9 @@ def assert_only_secrets_are_withheld(url, segment, topic="__cluster_metadata"):
     # Not even the existence of a match may confirm a guess.
     search = f"{url}/api/v1/topics/{topic}/search?text="
     assert json.loads(get(search + SECRET.decode()))["rows"] == []
+    assert json.loads(get(f"{search}&field=value={SECRET.decode()}"))["rows"] == []
+    exported = get(f"{url}/api/v1/topics/{topic}/search/export").splitlines()
+    assert sum("withheld" in json.loads(line).get("value_error", "") for line in exported) == len(withheld)
     assert len(json.loads(get(search + HARMLESS.decode()))["rows"]) == 1
     assert json.loads(get(f"{partition}/segments/0/batches/0"))["hex"]
     batch = json.loads(get(f"{partition}/segments/0/batches/{segment.read_bytes().index(SECRET)}"))

@@ -53,7 +53,7 @@ class DescribedApi:
         if body is not None:
             self.validate(body, operation["requestBody"]["content"]["application/json"]["schema"])
         query = {name: value for name, value in arguments.items() if parameters[name]["in"] == "query"}
-        response = self.http.request(f"{path.format(**arguments)}?{urllib.parse.urlencode(query)}", body)
+        response = self.http.request(f"{path.format(**arguments)}?{urllib.parse.urlencode(query, doseq=True)}", body)
         assert response.status == status, response.text
 
         described = operation["responses"][str(status)]
@@ -103,7 +103,8 @@ def read_topic(api):
     assert len(api.call("search", topic="orders", text="apples")["rows"]) == 1
     for name in ("partition", "replication", "retention", "compaction", "compaction_keys"):
         api.call(name, **PARTITION)
-    for name in ("records", "lookup", "life"):
+    api.call("export_search", topic="orders", field=["apples=2"], format="csv")
+    for name in ("records", "lookup", "life", "record_key", "record_value"):
         api.call(name, **PARTITION, offset="0")
     api.call("segment_map", **SEGMENT)
     api.call("batch", **SEGMENT, position=0)

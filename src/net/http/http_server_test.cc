@@ -14,6 +14,7 @@
 #include <string>
 #include <thread>
 
+#include "net/http/body_source.h"
 #include "net/tls/tls_testing.h"
 
 namespace cordwood::net::http_server_test {
@@ -23,6 +24,21 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
+// Sends "one" and "two", with a pause between them. An endless one only pauses.
+class Pieces final : public BodySource {
+ public:
+  explicit Pieces(bool is_endless) : is_endless_(is_endless) {}
+  std::optional<std::string> next() override {
+    if (is_endless_) return "";
+    return count_ < kPieces.size() ? std::optional<std::string>(kPieces.at(count_++)) : std::nullopt;
+  }
+
+ private:
+  static constexpr std::array kPieces{"one", "", "two"};
+  const bool is_endless_;
+  std::size_t count_ = 0;
+};
+
 class EchoService final : public HttpService {
  public:
   HttpAnswer answer(const HttpRequest& request) override {
@@ -30,6 +46,10 @@ class EchoService final : public HttpService {
     HttpAnswer answer;
     if (request.target == "/events") {
       answer.stream = std::make_shared<EventStream>();
+      return answer;
+    }
+    if (request.target == "/pieces" || request.target == "/endless") {
+      answer.stream = std::make_shared<Pieces>(request.target == "/endless");
       return answer;
     }
     if (request.target == "/large") {
@@ -122,6 +142,29 @@ TEST_F(HttpServerTest, AnswersOneRequestAfterTheOther) {
   const std::string head = client.read_all();
   EXPECT_THAT(head, HasSubstr("Content-Length: 9\r\n"));
   EXPECT_THAT(head, testing::EndsWith("\r\n\r\n"));
+}
+
+TEST_F(HttpServerTest, SendsABodyInPieces) {
+  start();
+  EXPECT_THAT(ask("GET /pieces HTTP/1.1\r\n\r\n"), testing::EndsWith("\r\n\r\n3\r\none\r\n3\r\ntwo\r\n0\r\n\r\n"));
+  EXPECT_THAT(ask("GET /pieces HTTP/1.0\r\n\r\n"), testing::EndsWith("\r\n\r\nonetwo"));
+  EXPECT_THAT(ask("HEAD /pieces HTTP/1.1\r\n\r\n"), testing::AllOf(HasSubstr("200 OK"), Not(HasSubstr("two"))));
+}
+
+TEST_F(HttpServerTest, BodiesInPiecesAreLimitedAndEndWithTheirClient) {
+  start();
+  std::array<std::optional<Client>, BodySource::kMaxOpen> clients;
+  for (std::optional<Client>& client : clients) {
+    client.emplace(server_->port()).send("GET /endless HTTP/1.1\r\n\r\n");
+    EXPECT_THAT(client->read_to("\r\n\r\n"), HasSubstr("200 OK"));
+  }
+  const std::string request = "GET /pieces HTTP/1.1\r\nConnection: close\r\n\r\n";
+  EXPECT_THAT(ask(request), HasSubstr("too many downloads"));
+  EXPECT_THAT(ask(kClosing), HasSubstr("GET /a 0"));
+  clients[0].reset();
+  while (!ask(request).contains("200 OK")) std::this_thread::yield();
+  server_->stop();
+  EXPECT_EQ(clients[1]->read_all(), "");  // without the last chunk
 }
 
 TEST_F(HttpServerTest, LargeBodiesShareLimitedMemory) {
