@@ -41,11 +41,14 @@ std::optional<Frame> find_frame(BytesView bytes, std::span<const record::HeaderV
 Result<ProtobufFrame> ProtobufFrame::parse(const Frame& frame) {
   ProtobufFrame parsed;
   ByteReader reader(frame.header_rest.value_or(frame.payload));
-  const std::int32_t count = frame.header_rest && frame.header_rest->empty() ? 0 : reader.varint();
+  const std::uint32_t first = frame.header_rest && frame.header_rest->empty() ? 0 : reader.uvarint();
+  const bool is_zigzag = first % 2 == 0;
+  const auto decode = [&](std::uint32_t n) { return is_zigzag ? zigzag_decode(n) : static_cast<std::int32_t>(n); };
+  const std::int32_t count = decode(first);
   if (count < 0 || count > std::ssize(parsed.indexes_)) reader.fail();
   if (count > 0) parsed.count_ = static_cast<std::size_t>(count);
   for (std::size_t i = 0; reader.ok() && count > 0 && i < parsed.count_; ++i) {
-    parsed.indexes_[i] = reader.varint();
+    parsed.indexes_[i] = decode(reader.uvarint());
     if (parsed.indexes_[i] < 0) reader.fail();
   }
   if (!reader.ok()) return Error{Errc::corrupt, "the message indexes after the schema id are malformed"};

@@ -34,6 +34,8 @@ std::optional<Frame> find_frame(BytesView bytes, std::span<const record::HeaderV
 class ProtobufFrame {
  public:
   // The indexes are a count and that many numbers, all as zigzag varints. A count of 0 stands for the first message.
+  // The deprecated format of confluent-kafka-python has plain varints. It is recognized if the count is odd, because
+  // that would be negative in zigzag.
   // Errors: corrupt.
   static Result<ProtobufFrame> parse(const Frame& frame);
 

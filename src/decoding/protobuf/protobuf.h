@@ -38,12 +38,13 @@ using ImportReader = std::function<Result<std::string>(std::string_view import_p
 
 // `text` and the imports are each either .proto source in UTF-8 or a FileDescriptorProto in Base64, which is what some
 // clients register. `name` appears in messages, and may be any text. `imports` is used only during the call.
-// Errors: invalid with the file and line, also for an import cycle; limit beyond the schema limits of limits.h.
+// Errors: invalid with the file and line, also for an import cycle; limit beyond the schema limits of limits.h. A
+// missing import is an error only if a type is missing too.
 Result<std::shared_ptr<const ProtobufSchema>> compile_protobuf(std::string_view name, std::string_view text,
                                                                const ImportReader& imports);
 
 // Sends a message without a schema, as an object whose members are the field numbers. The payload has no framing.
-// Errors: corrupt unless all of it is in Protobuf's wire format; limit.
+// Errors: corrupt unless all of it is in Protobuf's wire format, as a serializer would write it; limit.
 Result<void> read_protobuf_by_field_number(BytesView payload, ValueSink& sink);
 
 }  // namespace cordwood::decoding

@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/text/base64.h"
+#include "decoding/framing.h"
 #include "decoding/limits.h"
 #include "decoding/protobuf/limited_output.h"
 #include "decoding/values/json_writer.h"
@@ -368,6 +369,16 @@ TEST(ProtobufSchemas, IndexesMayCountMapEntriesOrNot) {
                                            nested));
   EXPECT_EQ(json_of(spelled_out->message_at(std::vector{0, 1}), ""), R"({"x":0})");
   EXPECT_EQ(json_of(spelled_out->message_at(std::vector{0}), bytes(1, bytes(1, "k"))), R"({"m":{"k":""}})");
+}
+
+TEST(ProtobufSchemas, IndexesAreZigzagOrInTheDeprecatedFormat) {
+  for (const std::string& indexes : {"\x02\x06"s, "\x01\x03"s}) {
+    const std::string record = "\0\0\0\0\x07"s + indexes + "rest";
+    const auto frame = ProtobufFrame::parse(*find_frame(as_bytes(record), {}, Part::value));
+    ASSERT_TRUE(frame);
+    EXPECT_THAT(std::vector(frame->indexes().begin(), frame->indexes().end()), testing::ElementsAre(3));
+    EXPECT_EQ(as_text(frame->message()), "rest");
+  }
 }
 
 TEST(ProtobufSchemas, ThreadsCompileAndReadAtOnce) {
