@@ -101,7 +101,7 @@ def read_topic(api):
     for name in ("topic", "follow", "rates"):
         api.call(name, topic="orders")
     assert len(api.call("search", topic="orders", text="apples")["rows"]) == 1
-    for name in ("partition", "replication", "retention", "compaction", "compaction_keys"):
+    for name in ("partition", "location", "replication", "retention", "compaction", "compaction_keys"):
         api.call(name, **PARTITION)
     api.call("export_search", topic="orders", field=["apples=2"], format="csv")
     for name in ("records", "lookup", "life", "record_key", "record_value"):
