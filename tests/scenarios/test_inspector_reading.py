@@ -43,7 +43,7 @@ def assert_incomplete(page, partitions, reason):
 def test_every_broker_covers_the_whole_topic(tmp_path, wait_until):
     with start(tmp_path, **{"cordwood.inspector.actions": "true"}) as cluster:
         at = inspectors_of(cluster)
-        cluster.tool("topics", "--create", "--topic", "t", "--replica-assignment", "1,2,3:2")
+        cluster.tool("topics", "--create", "--topic", "t", "--replica-assignment", "1:2,2:3,3:2")
         produce({"bootstrap.servers": cluster.ready["bootstrap_servers"]}, [(n, f"k{n}") for n in range(3)])
         for inspector in at.values():
             wait_until(lambda one=inspector: one.get("topics/t"), "the topic")
@@ -64,7 +64,7 @@ def test_every_broker_covers_the_whole_topic(tmp_path, wait_until):
         wait_until(lambda: get("topics/t")["partitions"][2]["leader"] == 2, "a new leader")
         wait_until(lambda: complete_search(get, "key=k2") == ["k2"], "the record at the new leader")
         wait_until(lambda: at[3].get("about").get("mode") == "directory", "the stopped broker's directory")
-        assert_incomplete(search(at[3].get)[1], [0, 1], "no replica")
+        assert_incomplete(search(at[3].get)[1], [0], "no replica")
 
         at[1].post("cluster/brokers/2", action="kill")
         wait_until(lambda: [row["leader"] for row in get("topics/t")["partitions"]] == [1, None, None], "no leaders")

@@ -25,11 +25,13 @@ class LocalReader final : public PartitionReader {
     const bool looks_beyond = !extent_.has_log && end == extent_.log_end && end < Offset{INT64_MAX};
     if (from >= end && !looks_beyond) return BatchWalk{.next = end};
     bool is_covered = false;
+    ByteCount scanned{0};
     const auto visit_entry = [&](const EntryAt& entry) {
       const bool is_beyond = is_covered || (entry.header && entry.header->base_offset >= end);
       if (!is_beyond) {
         const ReadBatch batch{entry.bytes, entry.info.magic, entry.info.last_offset, entry.header,
                               ReadBatch::Location{entry.open.at.base, entry.info.position}};
+        scanned += entry.info.size;
         if (visit(batch) == record::Walk::stop) return record::Walk::stop;
       }
       is_covered = is_beyond || entry.info.last_offset.value >= end.value - 1;
@@ -39,7 +41,7 @@ class LocalReader final : public PartitionReader {
     EntryWalk walk =
         TRY(walk_log(partition(), extent_, from, looks_beyond ? next(end) : end, ByteCount{INT64_MAX}, visit_entry));
     const Offset reached = is_covered || walk.complete ? end : std::min(walk.next, end);
-    return BatchWalk{reached, walk.scanned, std::move(walk.problem)};
+    return BatchWalk{reached, scanned, std::move(walk.problem)};
   }
 
   Result<Offset> first_offset_since(TimestampMs time) override {
