@@ -20,6 +20,7 @@ import urllib.request
 from concurrent.futures import ThreadPoolExecutor
 
 import coordinator_scene
+import decoding_scene
 import group_types_scene
 import harness
 import probes
@@ -219,7 +220,7 @@ def on_group_types(folder, chosen):
 
 
 def on_empty_broker(folder, chosen):
-    if chosen and not set(chosen) & set(ON_EMPTY + ON_HOSTILE):
+    if chosen and not set(chosen) & set(ON_EMPTY + ON_HOSTILE + ["decoding"]):
         return
     settings = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.actions": "true", "group.initial.rebalance.delay.ms": "0"}
     with harness.Cordwood(folder, ["empty-data"], settings, name="empty") as broker:
@@ -227,6 +228,8 @@ def on_empty_broker(folder, chosen):
         look(ON_EMPTY, inspector_address(broker), "empty", chosen)
         fill_hostile(broker.address())
         look(ON_HOSTILE, inspector_address(broker), "hostile", chosen)
+        decoding_scene.fill(broker.port)
+        look(["decoding"], inspector_address(broker), "decoding", chosen)
 
 
 def on_broker_with_token(folder, chosen):

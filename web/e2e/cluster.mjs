@@ -16,6 +16,7 @@ const replicas = async () => (await ask('/api/v1/topics/orders/partitions/0/repl
 
 await run('a broker stops, falls behind and starts', { allowed: [404, 503], restarts: true }, async (page) => {
   await produce('first');
+  await post('/topics/remote/records', { value: 'stored elsewhere', headers: [] });
   await soon(
     'all replicas have the record',
     async () => (await replicas()).filter((one) => one.log_end === '1').length === 3,
@@ -40,8 +41,17 @@ await run('a broker stops, falls behind and starts', { allowed: [404, 503], rest
   await rows.getByText('under-replicated').first().waitFor();
   await settle(page);
   await look(page, 'a replicated topic');
-  await visit(page, `${base}/topics/remote/0`);
+
+  await visit(page, `${base}/topics/remote?tab=search&text=elsewhere`);
+  await page.getByText('Search complete: 1 match.').waitFor();
+  await visit(page, `${base}/topics/remote`);
+  await page.getByText('1 partition holds 1 record. This broker has 0 of them').waitFor();
+  await page.getByRole('grid', { name: 'Partitions of remote' }).getByRole('link', { name: '0' }).click();
   await page.getByText('this broker has no replica of it').waitFor();
+  await page.getByText('stored elsewhere').waitFor();
+  await page.getByRole('link', { name: 'broker 2' }).waitFor();
+  await lookEverywhere(page, 'remote-records');
+  await page.getByRole('link', { name: 'Replicas' }).click();
   await replica(page, 2).waitFor();
 
   // The page's own broker: the port closes, and comes back with the directory and then with the broker.

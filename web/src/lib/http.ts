@@ -24,9 +24,9 @@ export const post = <T>(address: string, body: unknown): Promise<T> =>
 /** Whether a promise was given up on purpose: then there is nothing to show. */
 export const wasAborted = (error: unknown): boolean => error instanceof DOMException && error.name === 'AbortError';
 
-async function ask<T>(address: string, init: RequestInit): Promise<T> {
+/** Sends a request with the token, and returns the response if it is a success. */
+export async function send(address: string, init: RequestInit): Promise<Response> {
   const headers = new Headers(init.headers);
-  headers.set('Accept', 'application/json');
   const token = session.token;
   if (token !== null) headers.set('Authorization', `Bearer ${token}`);
   let response: Response;
@@ -37,8 +37,15 @@ async function ask<T>(address: string, init: RequestInit): Promise<T> {
     throw new ApiError(0, 'The inspector is not responding. Check that it is still running.');
   }
   if (response.status === 401) session.refuse();
+  if (!response.ok) throw problemOf(response.status, await response.text());
+  return response;
+}
+
+async function ask<T>(address: string, init: RequestInit): Promise<T> {
+  const headers = new Headers(init.headers);
+  headers.set('Accept', 'application/json');
+  const response = await send(address, { ...init, headers });
   const text = await response.text();
-  if (!response.ok) throw problemOf(response.status, text);
   try {
     return JSON.parse(text) as T;
   } catch {

@@ -1,5 +1,5 @@
 // Drives a search or a follow: it requests one step after the other, and keeps a bounded list of the matches.
-import type { Match, MatchPage } from './api';
+import type { Match, MatchPage, SearchOrder } from './api';
 import { ApiError, wasAborted } from './http';
 
 /** Requests one step. `cursor` is absent for the first. */
@@ -10,7 +10,6 @@ export const kMatchesPerRound = 50;
 export const kMaxMatches = { search: 500, follow: 200 } as const;
 export const kFollowIntervalMs = 500;
 export const kReconnectMs = 1000;
-const kMaxWarnings = 20;
 /** No response, a broker that is still starting, or a proxy in front of one that is down. */
 const kUnavailable = [0, 502, 503, 504];
 const kCursorExpired = 409;
@@ -18,7 +17,7 @@ const kCursorExpired = 409;
 export class Scan {
   /** `more`: a search has found a round of matches and waits to be continued. */
   state = $state<'running' | 'stopped' | 'more' | 'complete' | 'failed'>('stopped');
-  /** Oldest first in a search, newest first in a follow. */
+  /** In the order of the search, or newest first in a follow. */
   matches = $state.raw<readonly Match[]>([]);
   /** Includes the matches that have been dropped from the list. */
   found = $state(0);
@@ -26,7 +25,6 @@ export class Scan {
   scannedBytes = $state(0);
   skipped = $state(0n);
   deleted = $state(0n);
-  warnings = $state.raw<readonly string[]>([]);
   error = $state.raw<ApiError | null>(null);
   /** A follow gets no response and keeps trying. */
   reconnecting = $state(false);
@@ -35,6 +33,7 @@ export class Scan {
 
   readonly #kind: 'search' | 'follow';
   readonly #step: Step;
+  readonly #direction: 1 | -1;
   #cursor: string | null = null;
   /** The highest offset and timestamp that a follow has received from each partition. */
   readonly #newest: Record<number, { offset: bigint; timestampMs: number }> = {};
@@ -42,7 +41,8 @@ export class Scan {
   #mayRepeat = false;
   #control: AbortController | null = null;
 
-  constructor(kind: 'search' | 'follow', step: Step) {
+  constructor(kind: 'search' | 'follow', step: Step, order: SearchOrder = 'oldest') {
+    this.#direction = order === 'oldest' ? 1 : -1;
     this.#kind = kind;
     this.#step = step;
   }
@@ -80,7 +80,9 @@ export class Scan {
       const page = await this.#next(kMatchesPerRound - round.length, signal);
       if (page.rows.length === 0) continue;
       this.found += page.rows.length;
-      round = [...round, ...page.rows].sort((a, b) => a.record.timestamp_ms - b.record.timestamp_ms);
+      round = [...round, ...page.rows].sort(
+        (a, b) => this.#direction * (a.record.timestamp_ms - b.record.timestamp_ms),
+      );
       this.matches = [...earlier, ...round].slice(-kMaxMatches.search);
     } while (this.#cursor !== null && round.length < kMatchesPerRound);
     this.state = this.#cursor === null ? 'complete' : 'more';
@@ -150,8 +152,6 @@ export class Scan {
     this.scannedBytes += page.scanned_bytes;
     this.skipped += BigInt(page.skipped_offsets);
     this.deleted += BigInt(page.deleted_offsets);
-    const fresh = page.warnings.filter((warning) => !this.warnings.includes(warning));
-    if (fresh.length > 0) this.warnings = [...this.warnings, ...fresh].slice(0, kMaxWarnings);
     return page;
   }
 }

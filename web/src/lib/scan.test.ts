@@ -25,7 +25,7 @@ function topic(perStep: number, asked: (string | undefined)[] = []): Step {
       caught_up: true,
       scanned_bytes: 1,
       skipped_offsets: '2',
-      warnings: ['the same each time'],
+      warnings: [],
       incomplete: false,
       unread: [],
       unread_total: 0,
@@ -48,7 +48,13 @@ it('a search stops after a round of matches and continues without a gap', async 
   expect(scan.matches.map((match) => Number(match.record.offset))).toEqual(
     Array.from({ length: kMaxMatches.search }, (_, at) => first + at),
   );
-  expect(scan.warnings).toHaveLength(1);
+});
+
+it('a search for the newest records lists them first', async () => {
+  const scan = new Scan('search', topic(7), 'newest');
+  scan.run();
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(scan.matches.map((match) => match.record.timestamp_ms).slice(0, 2)).toEqual([49, 48]);
 });
 
 it('a cancelled search sends nothing more, and repeats the step that it abandoned', async () => {

@@ -96,8 +96,9 @@
   });
 
   const local = $derived(rows.filter((row) => row.state !== 'remote' && row.state !== 'held'));
+  const counted = $derived(rows.filter((row) => row.log_end !== null));
   const least = $derived(
-    local.reduce<bigint | null>(
+    counted.reduce<bigint | null>(
       (min, row) => (min === null || BigInt(row.log_start) < min ? BigInt(row.log_start) : min),
       null,
     ) ?? 0n,
@@ -138,8 +139,8 @@
 
   const says = $derived.by(() => {
     if (value === null) return '';
-    const here = local.length < rows.length ? ' on this broker' : '';
-    const what = `${plural(local.length, 'partition')}${here} ${local.length === 1 ? 'holds' : 'hold'} ${compacted ? 'at most ' : ''}${plural(records, 'record')} in ${bytes(size)}`;
+    const what = `${plural(counted.length, 'partition')} ${counted.length === 1 ? 'holds' : 'hold'} ${compacted ? 'at most ' : ''}${plural(records, 'record')}`;
+    const space = local.length < rows.length ? `. This broker has ${count(local.length)} of them, in` : ' in';
     const how =
       compacted && !deletes
         ? 'Compaction keeps the latest record of each key'
@@ -148,8 +149,9 @@
           : deletes
             ? 'Retention deletes old segments'
             : 'Retention deletes nothing';
-    const others = here === '' ? '' : ` Other brokers hold ${count(rows.length - local.length)} more.`;
-    return `${what}.${others} ${how}.`;
+    const uncounted = rows.length - counted.length;
+    const others = uncounted === 0 ? '' : ` The offsets of ${count(uncounted)} more are unknown.`;
+    return `${what}${space} ${bytes(size)}.${others} ${how}.`;
   });
 
   const replicaColumns = [
@@ -167,6 +169,7 @@
   ];
   // These make room for the columns above. The partition's own page has their numbers.
   const kLeftOutInCluster = ['line', 'segments', 'records'];
+  const kNeedFiles = ['size', 'segments', 'rate'];
 
   const columns = $derived(
     [
@@ -313,7 +316,7 @@
         <dd>
           <From
             of="The log end minus the log start, summed over the partitions. A compacted topic may have fewer records."
-            >{compacted ? '≤ ' : ''}{count(records)}</From
+            >{counted.length < rows.length ? '≥ ' : compacted ? '≤ ' : ''}{count(records)}</From
           >
         </dd>
       </div>
@@ -380,6 +383,8 @@
           cellFrom={(row: Row, id: string) => {
             if (id === 'partition') return row.directory;
             if (row.state === 'remote' && id === 'state') return 'This broker has no replica of the partition.';
+            if (id === 'end' && row.offsets_problem !== null) return visible(row.offsets_problem);
+            if (id === 'end' && row.offsets_from !== null) return `The high watermark of broker ${row.offsets_from}.`;
             if (id === 'size') return `${exactBytes(row.size_bytes)} in .log files.`;
             if (id === 'state' && row.problem !== null) return visible(row.problem);
             if (id === 'leader')
@@ -413,7 +418,7 @@
             {:else if id === 'isr'}{brokerList(row.isr)}
             {:else if id === 'eligible'}{row.eligible.join(', ')}
             {:else if id === 'lag'}{offset(row.follower_lag)}
-            {:else if row.state === 'remote' || row.state === 'held'}{kUnknown}
+            {:else if (row.state === 'remote' || row.state === 'held') && (row.log_end === null || kNeedFiles.includes(id))}{kUnknown}
             {:else if id === 'start'}{offset(row.log_start)}
             {:else if id === 'line'}
               {#if row.log_end !== null}

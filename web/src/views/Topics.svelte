@@ -158,7 +158,7 @@
     const size = (all ?? dirs).reduce((sum, one) => sum + one.size_bytes, 0);
     const where = dirs.length === 1 ? (dirs[0]?.path ?? '') : `${dirs.length} directories`;
     const scope = subject.inCluster
-      ? ' Records and sizes are those of this broker’s replicas, and rates those of the partitions that it leads.'
+      ? ' Sizes are those of this broker’s replicas, and rates those of the partitions that it leads.'
       : '';
     const held = `${plural(topicsTotal ?? 0, 'topic')} with ${plural(partitions, 'partition')} ${topicsTotal === 1 ? 'holds' : 'hold'} ${bytes(size)} in ${where}.${scope}`;
     return search === ''
@@ -219,6 +219,8 @@
           if (id === 'size') return `${exactBytes(newest(row).size_bytes)} in .log files.`;
           if (id === 'partitions' && row.remote_partitions > 0)
             return `${plural(row.remote_partitions, 'partition is', 'partitions are')} only on other brokers.`;
+          if (id === 'records' && row.uncounted_partitions > 0)
+            return `The offsets of ${plural(row.uncounted_partitions, 'partition')} are unknown.`;
           if (id === 'name') return row.topic_id === null ? row.name : `${row.name}\ntopic id ${row.topic_id}`;
           return undefined;
         }}
@@ -237,7 +239,11 @@
           {:else if id === 'partitions'}{row.remote_partitions > 0
               ? `${count(now.partitions - row.remote_partitions)} of `
               : ''}{count(now.partitions)}
-          {:else if id === 'records'}{row.cleanup_policy.includes('compact') ? '≤ ' : ''}{count(now.records)}
+          {:else if id === 'records'}{row.uncounted_partitions > 0
+              ? '≥ '
+              : row.cleanup_policy.includes('compact')
+                ? '≤ '
+                : ''}{count(now.records)}
           {:else if id === 'size'}
             <span class="sized"
               >{bytes(now.size_bytes)}{#if now.size_bytes > largest / 200}<span

@@ -219,6 +219,8 @@
     <ul>
       {#each batch.records.slice(0, listed.made) as record (record.offset)}
         <RecordRow
+          topic={shown.topic}
+          partition={shown.partition}
           keyed={keysChoosePartition(shown.internal, shown.topic_partitions)}
           {record}
           {form}

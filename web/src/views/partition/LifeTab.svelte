@@ -103,6 +103,8 @@
   {#if life !== null && life.record.offset === wanted}
     <ul>
       <RecordRow
+        topic={shown.topic}
+        partition={shown.partition}
         keyed={keysChoosePartition(shown.internal, shown.topic_partitions)}
         record={life.record}
         form="text"

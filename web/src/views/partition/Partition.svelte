@@ -8,7 +8,7 @@
   import Tabs from '../../components/common/Tabs.svelte';
   import { subject } from '../../lib/about.svelte';
   import * as api from '../../lib/api';
-  import { visible } from '../../lib/contents';
+  import { keysChoosePartition, visible } from '../../lib/contents';
   import { every } from '../../lib/every.svelte';
   import { exactBytes } from '../../lib/format';
   import { gradually } from '../../lib/gradually.svelte';
@@ -27,6 +27,7 @@
   import RecordsTab from './RecordsTab.svelte';
   import ReplicasTab from './ReplicasTab.svelte';
   import RetentionTab from './RetentionTab.svelte';
+  import WithoutFiles from './WithoutFiles.svelte';
 
   interface Props {
     topic: string;
@@ -178,7 +179,9 @@
       />{/if}
     <Tabs label="Partition views" {tabs} {now} />{/if}
   {#each passedOver as one (one)}<Note kind="closed">{one}</Note>{/each}
-  {#if now === 'replicas' || hasNoLogHere}
+  {#if hasNoLogHere}
+    <WithoutFiles {topic} {partition} {tab} {query} {isClosed} />
+  {:else if now === 'replicas'}
     <ReplicasTab {topic} {partition} />
   {:else if shown === null || !arrived || body.made === 0}
     {#if answer.error === null}<p class="quiet">Loading…</p>{/if}
@@ -191,7 +194,13 @@
   {:else if now === 'index'}
     <IndexTab {shown} {query} />
   {:else if now === 'records'}
-    <RecordsTab {shown} {query} />
+    <RecordsTab
+      {topic}
+      {partition}
+      {query}
+      logStart={shown.log_start}
+      keyed={keysChoosePartition(shown.internal, shown.topic_partitions)}
+    />
   {:else if now === 'lookup'}
     <LookupTab {shown} {query} />
   {:else if now === 'retention'}

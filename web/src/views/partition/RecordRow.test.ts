@@ -43,7 +43,7 @@ const recordOf = (key: Bytes, value: Bytes): LogRecord => ({
   partition_of_key: 35,
   remote: false,
 });
-const plain = { form: 'text', life: '/', batch: null, keyed: false } as const;
+const plain = { topic: 't', partition: 0, form: 'text', life: '/', batch: null, keyed: false } as const;
 
 it.each(['text', 'json'] as const)('shows an integer in hex and names a bidi control, as %s', (form) => {
   const record = recordOf(bytesOf('\0\0\0*'), bytesOf('"a\u202eb"', '"a\u202eb"'));
@@ -76,4 +76,25 @@ it('shows the excerpt of a search', () => {
   const excerpt = { part: 'value', position: 9000, bytes: bytesOf('a needle'), decoded: false };
   render(RecordRow, { ...plain, record: recordOf(bytesOf('k'), bytesOf('v')), excerpt });
   expect(screen.getByLabelText('match as text').textContent).toBe('a needle');
+});
+
+it('shows a decoded value with its schema and every digit', () => {
+  const decoded = { decoded: '{"id":9007199254740993}', decoding: 'decoded', format: 'avro', schema_id: 9 } as const;
+  const record = recordOf(bytesOf('k'), { ...bytesOf('\0\0\0\0\x09\x02'), ...decoded });
+  const { container } = render(RecordRow, { ...plain, record });
+  expect(screen.getByLabelText('value as text').textContent).toBe(decoded.decoded);
+  expect(container.textContent).toContain('Avro, schema 9');
+});
+
+it('shows the bytes and the reason if decoding failed', () => {
+  const failed = { decoding: 'failed', schema_id: 9, decoding_problem: 'schema 9 is unknown' } as const;
+  const record = recordOf(bytesOf('k'), { ...bytesOf('\0\0\0\0\x09\x02'), ...failed });
+  const { container } = render(RecordRow, { ...plain, record });
+  expect(screen.getByLabelText('value in hex').textContent).toContain('00 00 00 00 09 02');
+  expect(container.textContent).toContain('Not decoded: schema 9 is unknown.');
+});
+
+it('does not link a record of another broker to local files', () => {
+  render(RecordRow, { ...plain, batch: '/b', record: { ...recordOf(bytesOf('k'), bytesOf('v')), remote: true } });
+  expect(screen.queryAllByRole('link')).toEqual([]);
 });

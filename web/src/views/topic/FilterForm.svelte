@@ -8,10 +8,12 @@
 
   const fieldsOf = (from: Query) => ({
     text: from['text'] ?? '',
+    field: from['field'] ?? '',
     key: from['key'] ?? '',
     partition: from['partition'] ?? '',
     from: from['from'] ?? '',
     until: from['until'] ?? '',
+    start: from['start'] === 'newest' ? 'newest' : '',
     regex: from['regex'] === 'true',
   });
   const fields = $state(untrack(() => fieldsOf(query)));
@@ -30,11 +32,17 @@
 
 <form role="search" aria-label="Record filters" onsubmit={submit} autocomplete="off" spellcheck="false">
   <label class="text">Text <input bind:value={fields.text} placeholder="in key, value or headers" /></label>
+  <label class="text">Field <input bind:value={fields.field} placeholder="customer.id=17 && total>9" /></label>
   <label>Key <input bind:value={fields.key} placeholder="exact match" /></label>
   <label class="short">Partition <input bind:value={fields.partition} placeholder="all" inputmode="numeric" /></label>
   {#if kind === 'search'}
     <label>From <input bind:value={fields.from} placeholder="15m or 2026-01-31" /></label>
     <label>Until <input bind:value={fields.until} placeholder="now" /></label>
+    <label class="order"
+      >Order <select bind:value={fields.start}
+        ><option value="">oldest first</option><option value="newest">newest first</option></select
+      ></label
+    >
   {/if}
   <label class="check"><input type="checkbox" bind:checked={fields.regex} /> Text is a regular expression</label>
   <button type="submit" class="main">{kind === 'search' ? 'Search' : 'Apply filter'}</button>
@@ -55,6 +63,9 @@
     min-width: 0;
     color: var(--ink-2);
   }
+  select {
+    color: var(--ink);
+  }
   input {
     min-width: 0;
     color: var(--ink);
@@ -64,6 +75,9 @@
   }
   .short {
     flex: 0 1 80px;
+  }
+  .order {
+    flex: 0 0 auto;
   }
   .check {
     flex: 0 0 auto;

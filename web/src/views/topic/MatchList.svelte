@@ -1,6 +1,7 @@
 <!-- Records of several partitions, each beside the number of its partition. -->
 <script lang="ts">
   import Badge from '../../components/common/Badge.svelte';
+  import type { Form, Formats } from '../../components/records/formats';
   import type { Match } from '../../lib/api';
   import { frameByFrame } from '../../lib/gradually.svelte';
   import { href } from '../../lib/router';
@@ -11,12 +12,14 @@
     keyed,
     matches,
     form,
+    formats,
     kind,
   }: {
     topic: string;
     keyed: boolean;
     matches: readonly Match[];
-    form: 'text' | 'json' | 'hex';
+    form: Form;
+    formats: Formats;
     kind: 'search' | 'follow';
   } = $props();
 
@@ -31,15 +34,25 @@
     {@const place = ['topics', topic, partition]}
     <li class="match">
       <div class="partition">
-        <a href={href(place, { tab: 'records', offset: record.offset })}>Partition {partition}</a>
+        <a
+          href={href(place, {
+            tab: 'records',
+            offset: record.offset,
+            keys: formats.key_format,
+            values: formats.value_format,
+          })}>Partition {partition}</a
+        >
         {#if in_open_transaction}
           <Badge kind={null} text="uncommitted" from="Its transaction was still open when the record was read." />
         {/if}
       </div>
       <ul>
         <RecordRow
+          {topic}
+          {partition}
           {record}
           {form}
+          {formats}
           {keyed}
           {excerpt}
           life={href(place, { tab: 'life', offset: record.offset })}

@@ -3,26 +3,30 @@
   import { untrack } from 'svelte';
   import Note from '../../components/common/Note.svelte';
   import Problem from '../../components/common/Problem.svelte';
+  import FormatChooser from '../../components/records/FormatChooser.svelte';
+  import { formOf } from '../../components/records/formats';
   import { subject } from '../../lib/about.svelte';
   import * as api from '../../lib/api';
+  import { visible } from '../../lib/contents';
   import { bytes, count, minus, percent, plural } from '../../lib/format';
-  import { setQuery } from '../../lib/navigation.svelte';
-  import type { Query } from '../../lib/router';
+  import { href, type Query } from '../../lib/router';
   import { kMaxMatches, Scan } from '../../lib/scan.svelte';
   import { session } from '../../lib/session.svelte';
+  import Export from './Export.svelte';
   import FilterForm from './FilterForm.svelte';
-  import { filtersOf } from './filters';
+  import { filtersOf, type Filters } from './filters';
   import MatchList from './MatchList.svelte';
 
   const { topic, keyed, kind, query }: { topic: string; keyed: boolean; kind: 'search' | 'follow'; query: Query } =
     $props();
 
-  const form = $derived(query['as'] === 'json' || query['as'] === 'hex' ? query['as'] : 'text');
-  // A string, so that a change of the format does not restart the scan.
+  // A string, so that a change of how records are shown does not restart the scan.
   const typed = $derived.by(() => {
-    const { key, text, regex, partition, from, until } = query;
-    return JSON.stringify({ key, text, regex, partition, ...(kind === 'search' ? { from, until } : {}) });
+    const { key, text, field, regex, partition, keys, values, from, until, start } = query;
+    const searchOnly = kind === 'search' ? { from, until, start } : {};
+    return JSON.stringify({ key, text, field, regex, partition, keys, values, ...searchOnly });
   });
+  let applied = $state.raw<Filters>({});
   let restarts = $state(0);
   let scan = $state.raw<Scan | null>(null);
   let invalid = $state<string | null>(null);
@@ -35,8 +39,13 @@
       invalid = typeof filters === 'string' ? filters : null;
       scan = null;
       if (typeof filters === 'string') return undefined;
+      applied = filters;
       const request = kind === 'search' ? api.search : api.follow;
-      const started = new Scan(kind, (position, signal) => request({ topic, ...filters, ...position }, signal));
+      const started = new Scan(
+        kind,
+        (position, signal) => request({ topic, ...filters, ...position }, signal),
+        filters.order,
+      );
       scan = started;
       started.run();
       return () => started.stop();
@@ -52,9 +61,13 @@
   });
 
   const last = $derived(scan?.last ?? null);
-  const share = $derived(
-    last === null ? 0 : last.total_offsets === '0' ? 1 : Number(last.scanned_offsets) / Number(last.total_offsets),
-  );
+  const isIncomplete = $derived(last !== null && (last.incomplete || last.undecoded_total > 0));
+  const share = $derived.by(() => {
+    if (last === null) return 0;
+    const covered = last.total_offsets === '0' ? 1 : Number(last.scanned_offsets) / Number(last.total_offsets);
+    // Rounding must not turn a gap into 100%.
+    return last.incomplete ? Math.min(covered, 0.99) : covered;
+  });
   const status = $derived.by(() => {
     if (scan === null) return '';
     if (scan.state === 'running' && scan.reconnecting) return 'The connection was lost. Reconnecting…';
@@ -62,7 +75,7 @@
       return scan.state === 'running' ? 'Following.' : scan.state === 'failed' ? 'Stopped.' : 'Paused.';
     const found = plural(scan.found, 'match', 'matches');
     if (scan.state === 'running') return 'Searching…';
-    if (scan.state === 'complete') return `Search complete: ${found}.`;
+    if (scan.state === 'complete') return `Search ${isIncomplete ? 'incomplete' : 'complete'}: ${found}.`;
     return scan.state === 'stopped' ? `Search cancelled: ${found} so far.` : `${found} so far.`;
   });
   const behind = $derived(last === null || last.caught_up ? 0n : minus(last.total_offsets, last.scanned_offsets));
@@ -91,12 +104,11 @@
           </button>
         {/if}
         {#if kind === 'follow'}<button type="button" onclick={() => scan?.clear()}>Clear</button>{/if}
-        <select aria-label="Format" value={form} onchange={(event) => setQuery({ as: event.currentTarget.value })}>
-          <option value="text">Text</option>
-          <option value="json">JSON</option>
-          <option value="hex">Hex</option>
-        </select>
       </span>
+    </div>
+    <div class="section-head">
+      {#if kind === 'search' && scan.found > 0}{#key applied}<Export {topic} filters={applied} />{/key}{/if}
+      <FormatChooser {query} />
     </div>
     {#if scan.error !== null}
       <Problem
@@ -105,7 +117,23 @@
         retry={scan.error.status === 400 ? undefined : () => (restarts += 1)}
       />
     {/if}
-    {#each scan.warnings as warning (warning)}<Note kind="damaged">{warning}</Note>{/each}
+    {#if last !== null}
+      {@const unlisted = last.unread_total + last.retrying.length - last.warnings.length}
+      {#each last.warnings as warning, at (at)}<Note kind="damaged">{visible(warning)}</Note>{/each}
+      {#if unlisted > 0}<Note kind="damaged">{plural(unlisted, 'more part')} could not be read.</Note>{/if}
+      {#if last.undecoded_total > 0}
+        <Note kind="going">
+          <p>{plural(last.undecoded_total, 'record')} could not be decoded, and might match.</p>
+          {#each last.undecoded as { partition, offset, reason }, at (at)}
+            <p>
+              <a href={href(['topics', topic, partition], { tab: 'records', offset })}
+                >Partition {partition}, offset {offset}</a
+              >: {visible(reason)}.
+            </p>
+          {/each}
+        </Note>
+      {/if}
+    {/if}
     {#if scan.interrupted}
       <Note kind="going">
         Following was interrupted, for example by a broker restart, and continued with the newest records. Records
@@ -128,9 +156,9 @@
       <p class="quiet">Only the last {count(scan.matches.length)} matches are listed.</p>
     {/if}
     {#if scan.matches.length > 0}
-      <MatchList {topic} {keyed} matches={scan.matches} {form} {kind} />
+      <MatchList {topic} {keyed} matches={scan.matches} form={formOf(query)} formats={applied} {kind} />
     {:else if scan.state === 'complete'}
-      <p class="quiet">No records match.</p>
+      <p class="quiet">{isIncomplete ? 'None of the records that could be read match.' : 'No records match.'}</p>
     {:else if kind === 'follow' && running && !scan.reconnecting && last !== null}
       <p class="quiet">Waiting for new records…</p>
     {/if}

@@ -23,3 +23,11 @@ it('says which field is invalid', () => {
   expect(filtersOf({ partition: '-1' }, kNow)).toContain('partition');
   expect(filtersOf({ from: '1m', until: '2m' }, kNow)).toContain('later');
 });
+
+it('splits conditions on fields, and passes the formats and the order on', () => {
+  expect(filtersOf({ field: 'a.b=1 && c="x && y"&&d=R&D', keys: 'long', start: 'newest' }, kNow)).toEqual({
+    field: ['a.b=1', 'c="x && y"', 'd=R&D'],
+    key_format: 'long',
+    order: 'newest',
+  });
+});

@@ -1,4 +1,5 @@
 // The filters of a search or a follow. They are kept in the address, so that a search can be bookmarked and shared.
+import { formatsOf } from '../../components/records/formats';
 import type { SearchQuery } from '../../lib/api';
 import { doubtfulTime, parseTime } from '../../lib/format';
 import type { Query } from '../../lib/router';
@@ -14,10 +15,19 @@ export function parseTimeOrAge(text: string, nowMs: number): number | null {
   return Math.max(0, nowMs - Number(age[1]) * (kUnitMs[(age[2] ?? '').toLowerCase()] ?? 0));
 }
 
+/** Splits conditions at each && that is not in double quotes. */
+const conditionsOf = (text: string): string[] =>
+  (text.match(/(?:"(?:\\.|[^"\\])*"|[^&]|&(?!&))+/g) ?? [])
+    .map((one) => one.replace(/^&/, '').trim())
+    .filter((one) => one !== '');
+
 /** Returns the API's parameters, or a sentence that says which field is invalid. */
 export function filtersOf(query: Query, nowMs: number): Filters | string {
   const { key = '', text = '', regex = '', partition = '', from = '', until = '' } = query;
-  const filters: Filters = {};
+  const filters: Filters = formatsOf(query);
+  const conditions = conditionsOf(query['field'] ?? '');
+  if (conditions.length > 0) filters.field = conditions;
+  if (query['start'] === 'newest') filters.order = 'newest';
   if (key !== '') filters.key = key;
   if (text !== '') filters.text = text;
   if (text !== '' && regex === 'true') filters.regex = true;
