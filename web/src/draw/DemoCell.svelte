@@ -97,9 +97,11 @@
     fill: var(--ground);
   }
   .head {
-    fill: var(--ink-2);
+    fill: var(--ground);
+    stroke: var(--line-strong);
+    stroke-width: 0.6;
   }
   .header text {
-    fill: var(--ground);
+    fill: var(--ink-2);
   }
 </style>

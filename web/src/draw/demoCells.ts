@@ -13,7 +13,7 @@ export type Cell = { position: number; bytes: number } & (
 export const kLabelLetter = 6.6;
 export const kLabelPadding = 5;
 /** A longer key or value does not widen its cell. It is cut off. */
-const kMaxWholeLabel = 12;
+const kMaxWholeLabel = 16;
 const kMaxTipText = 80;
 
 export function cellsOf(batch: DemoBatch): Cell[] {

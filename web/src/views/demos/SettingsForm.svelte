@@ -26,7 +26,9 @@
 <form aria-label="Settings" autocomplete="off" onsubmit={submit}>
   {#each settings as { name, says } (name)}
     <label data-from={says}>
-      <span class="mono">{name}</span>
+      <span class="mono"
+        >{#each name.split(/(?=\.)/) as part, i (i)}<wbr />{part}{/each}</span
+      >
       <input
         {name}
         aria-label={name}
