@@ -102,7 +102,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string condition(parts[0]);
   if (const auto filter = FieldFilter::parse(std::span(&condition, 1)); filter && !filter->empty()) {
     const SearchOutcome found = filter->match(session, record);
-    if (key.has_value() && value.has_value()) {
+    if (key.status == Status::decoded && value.status == Status::decoded) {
       CHECK(found.verdict != Verdict::undecodable, "only the filter fails: {}", found.reason);
     } else if (key.status == Status::failed && value.status == Status::failed && !value.reason.contains("limit")) {
       CHECK(found.verdict == Verdict::undecodable, "only the filter accepts a payload with: {}", value.reason);
