@@ -52,7 +52,7 @@ def register_schema(port: int) -> None:
     key = {"keytype": "SCHEMA", **name, "magic": 1}
     value = {**name, "id": SCHEMA_ID, "schema": SCHEMA.read_text(), "deleted": False}
     with wire.Connection(port) as connection:
-        wire.create_topic(connection, "_schemas")
+        wire.create_topic(connection, "_schemas", configs={"cleanup.policy": "compact"})
         wire.produce(connection, "_schemas", 0, wire.batch([(json.dumps(key).encode(), json.dumps(value).encode())]))
 
 

@@ -155,7 +155,7 @@ def consumed(broker, count, properties=None):
 
 def inspected(port):
     page = Inspector(f"http://127.0.0.1:{port}").api(f"topics/{TOPIC}/partitions/0/records?offset=0")
-    return [(exact(record["key"]["decoded"]), exact(record["value"]["decoded"])) for record in page["records"]]
+    return [(exact(record["key"]["decoded"]), exact(record["value"]["decoded"])) for record in page["rows"]]
 
 
 @pytest.fixture(scope="module")
@@ -200,7 +200,7 @@ def test_schemas_come_from_a_registry(start_broker, tmp_path, secured):
     with MockRegistry(certificate=secured and authority.server(), user_info=user_info) as registry:
         properties, options, environment = {"schema.registry.url": registry.url}, [], dict(os.environ)
         if secured:
-            properties["basic.auth.user.info"] = environment["CORDWOOD_REGISTRY_USER_INFO"] = user_info
+            properties["schema.registry.basic.auth.user.info"] = environment["CORDWOOD_REGISTRY_USER_INFO"] = user_info
             properties["schema.registry.ssl.truststore.type"] = "PEM"
             properties["schema.registry.ssl.truststore.location"] = str(authority.certificate)
             options = ["--ca-file", authority.certificate]

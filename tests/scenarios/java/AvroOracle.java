@@ -57,7 +57,7 @@ public final class AvroOracle {
     for (int line = 0; line < lines.size(); line++) {
       Schema schema = new Schema.Parser().parse(lines.get(line));
       for (int i = 0; i < Integer.parseInt(args[1]); i++) {
-        byte[] payload = oracle.encode(schema, oracle.generate(schema, 0), i % 2 == 1);
+        byte[] payload = encode(oracle.plain, schema, oracle.generate(schema, 0), i % 2 == 1);
         print(line, payload, "value", describe(read(oracle.converting, schema, payload)));
         if (payload.length > 0) oracle.printCorrupt(line, schema, oracle.corrupt(payload));
       }
@@ -71,17 +71,17 @@ public final class AvroOracle {
 
   /** Prints nothing where the specification leaves the outcome open, as for trailing bytes or a boolean of 2. */
   private void printCorrupt(int line, Schema schema, byte[] payload) throws IOException {
-    Object datum;
     try {
-      datum = read(plain, schema, payload);
+      read(plain, schema, payload);
     } catch (IOException | RuntimeException rejection) {
       boolean hitOurLimit = rejection instanceof SystemLimitException;
       if (!hitOurLimit) print(line, payload, "error", rejection.toString());
       return;
     }
-    if (!Arrays.equals(encode(schema, datum, false), payload)) return;
     try {
-      print(line, payload, "value", describe(read(converting, schema, payload)));
+      Object datum = read(converting, schema, payload);
+      boolean isCanonical = Arrays.equals(encode(converting, schema, datum, false), payload);
+      if (isCanonical) print(line, payload, "value", describe(datum));
     } catch (IOException | RuntimeException outsideItsLogicalTypeOrNotUtf8) {
       // Cordwood shows the underlying value instead.
     }
@@ -96,11 +96,11 @@ public final class AvroOracle {
   }
 
   /** With `sizedBlocks`, arrays and maps are split into blocks that state their size in bytes. */
-  private byte[] encode(Schema schema, Object datum, boolean sizedBlocks) throws IOException {
+  private static byte[] encode(GenericData model, Schema schema, Object datum, boolean sizedBlocks) throws IOException {
     var out = new ByteArrayOutputStream();
     var factory = new EncoderFactory().configureBlockSize(64);
     Encoder encoder = sizedBlocks ? factory.blockingBinaryEncoder(out, null) : factory.binaryEncoder(out, null);
-    new GenericDatumWriter<>(schema, plain).write(datum, encoder);
+    new GenericDatumWriter<>(schema, model).write(datum, encoder);
     encoder.flush();
     return out.toByteArray();
   }
