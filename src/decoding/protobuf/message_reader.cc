@@ -76,11 +76,6 @@ std::string map_key_text(const Field& field, const WireField& key) {
   return std::to_string(signed_value(field.type, key.bits));
 }
 
-Result<void> check_encoding(const Field& field, const WireField& value) {
-  if (field.requires_utf8 && !is_utf8(as_text(value.bytes))) return Error{Errc::corrupt, "a string is not valid UTF-8"};
-  return {};
-}
-
 // Setting a member of a oneof clears the others, so only the last unbroken series of one member counts.
 void drop_replaced_oneof_members(const MessageType& type, std::vector<WireField>& fields) {
   constexpr std::uint32_t kDropped = 0;
@@ -128,10 +123,22 @@ class MessageReader {
       if (is_unknown) content.unknown.push_back(field);
       return is_unknown;
     });
+    TRY(check_strings(type, content.known));
     if (type.has_oneof) drop_replaced_oneof_members(type, content.known);
     sort_by_number(content.known);
     sort_by_number(content.unknown);
     return content;
+  }
+
+  // Like Google's parsers, this also checks the strings that a later occurrence replaces.
+  Result<void> check_strings(const MessageType& type, WireFields known) {
+    for (const WireField& value : known) {
+      const Field& field = *type.field_of(value);
+      if (!field.requires_utf8 || is_utf8(as_text(value.bytes))) continue;
+      path_.push_back(field.name);
+      return Error{Errc::corrupt, "a string is not valid UTF-8"};
+    }
+    return {};
   }
 
   Result<void> send_message(const MessageType& type, WireFields occurrences) {
@@ -189,7 +196,6 @@ class MessageReader {
   Result<void> send_single(const Field& field, WireFields occurrences) {
     if (field.message != nullptr) return send_message(*field.message, occurrences);
     const WireField value = occurrences.empty() ? WireField{} : occurrences.back();
-    TRY(check_encoding(field, value));
     if (out_.sink() != nullptr) send_scalar(field, value, *out_.sink());
     return {};
   }
@@ -219,7 +225,6 @@ class MessageReader {
       const MessageContent content = TRY(merge(entry_type, {&entry, 1}));
       WireFields values = content.known;
       const WireField key = last_occurrence(take_occurrences(values, key_field.number), key_field.number);
-      TRY(check_encoding(key_field, key));
       const auto [position, is_new] = positions.try_emplace(map_key_text(key_field, key), members.size());
       if (is_new) members.emplace_back().first = position->first;
       members[position->second].second.assign(values.begin(), values.end());

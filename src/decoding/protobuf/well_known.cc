@@ -28,14 +28,17 @@ constexpr std::pair<std::string_view, JsonForm> kWellKnownForms[] = {
 
 constexpr std::int64_t kMaxNanos = 999'999'999;
 
+// `Integer` is the field's declared type. Protobuf ignores the bits that do not fit it.
+template <typename Integer = std::int32_t>
 std::optional<std::int64_t> field_in_range(WireFields fields, std::uint32_t number, std::int64_t min,
                                            std::int64_t max) {
-  const auto value = static_cast<std::int64_t>(last_occurrence(fields, number).bits);
+  const std::int64_t value = static_cast<Integer>(last_occurrence(fields, number).bits);
   return value >= min && value <= max ? std::optional(value) : std::nullopt;
 }
 
 std::optional<std::string> timestamp_text(WireFields fields) {
-  const auto seconds = field_in_range(fields, 1, -62'135'596'800, 253'402'300'799);  // the years 1 to 9999
+  const auto seconds =
+      field_in_range<std::int64_t>(fields, 1, -62'135'596'800, 253'402'300'799);  // the years 1 to 9999
   const auto nanos = field_in_range(fields, 2, 0, kMaxNanos);
   if (!seconds || !nanos) return std::nullopt;
   return iso_timestamp({*seconds, static_cast<std::int32_t>(*nanos)});
@@ -43,7 +46,7 @@ std::optional<std::string> timestamp_text(WireFields fields) {
 
 std::optional<std::string> duration_text(WireFields fields) {
   constexpr std::int64_t kMaxSeconds = 315'576'000'000;  // 10,000 years
-  const auto seconds = field_in_range(fields, 1, -kMaxSeconds, kMaxSeconds);
+  const auto seconds = field_in_range<std::int64_t>(fields, 1, -kMaxSeconds, kMaxSeconds);
   if (!seconds) return std::nullopt;
   const auto nanos = field_in_range(fields, 2, *seconds > 0 ? 0 : -kMaxNanos, *seconds < 0 ? 0 : kMaxNanos);
   if (!nanos) return std::nullopt;
@@ -62,7 +65,7 @@ std::optional<std::string> field_mask_text(WireFields paths) {
     for (std::size_t i = 0; i < path.size(); ++i) {
       if (path[i] == '_' && i + 1 < path.size() && is_lower(path[i + 1])) {
         text += static_cast<char>(path[++i] - 'a' + 'A');
-      } else if (is_lower(path[i]) || (path[i] >= '0' && path[i] <= '9') || path[i] == '.') {
+      } else if (path[i] != '_' && path[i] != ',' && (path[i] < 'A' || path[i] > 'Z')) {
         text += path[i];
       } else {
         return std::nullopt;
