@@ -153,7 +153,8 @@ def test_settings_and_acls_need_the_token_and_show_no_secret(start_broker, tmp_p
         return rows
 
     rows = check(inspector_of(broker, token))
-    assert {name for name, row in rows.items() if row["withheld"]} == hidden.keys()
+    # DescribeConfigs withholds super.users too.
+    assert {name for name, row in rows.items() if row["withheld"]} == {*hidden, "super.users"}
     assert secret not in json.dumps(rows)
     assert token not in json.dumps(rows)
     assert rows["log.segment.bytes"]["is_default"]

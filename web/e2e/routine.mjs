@@ -76,7 +76,7 @@ await run('settings and ACLs', {}, async (page) => {
   await lookEverywhere(page, 'settings');
   await page.getByLabel('Show defaults').check();
   await rowOf('num.partitions').waitFor();
-  await page.getByLabel('Filter settings').fill('LOG.SEGMENT.BYTES');
+  await page.getByLabel('Filter settings').fill('LOG.ROLL.HOURS');
   await soon('the filter finds a default', async () => (await page.locator('tbody tr').count()) === 1);
 
   await visit(page, `${base}/acls`);

@@ -84,7 +84,7 @@
       {#snippet cell(row, id)}
         {#if id === 'resource'}
           <span class="quiet small">{row.resource_type}</span>
-          {row.resource_name}{#if row.pattern_type === 'PREFIXED'}<span class="quiet">… (prefix)</span>{/if}
+          {row.resource_name}{#if row.pattern_type === 'PREFIXED'}<span class="quiet">&nbsp;(prefix)</span>{/if}
         {:else if id === 'principal'}{row.principal}
         {:else if id === 'rule'}<span class:deny={row.permission === 'DENY'}>{row.permission}</span> {row.operation}
         {:else}{row.host}

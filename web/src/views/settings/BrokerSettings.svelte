@@ -42,7 +42,7 @@
   {/if}
   {#if loaded.value !== null}
     {#if loaded.value.limits !== null}<Note kind="going">{capital(loaded.value.limits)}</Note>{/if}
-    <div class="section-head">
+    <div class="section-head controls">
       <Search
         label="Filter settings"
         placeholder="Filter by name"
@@ -95,6 +95,9 @@
 </div>
 
 <style>
+  .controls {
+    align-items: center;
+  }
   .defaults {
     display: flex;
     align-items: center;
