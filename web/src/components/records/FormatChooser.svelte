@@ -52,7 +52,18 @@
   }
   @media (max-width: 640px) {
     .formats {
-      margin-left: 0;
+      flex-basis: 100%;
+      flex-wrap: nowrap;
+      gap: 6px;
+    }
+    label {
+      display: flex;
+      flex: 1;
+      flex-direction: column;
+      min-width: 0;
+    }
+    select {
+      padding-inline: 2px;
     }
   }
 </style>
