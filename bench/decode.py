@@ -56,8 +56,8 @@ def register_schema(port: int) -> None:
         wire.produce(connection, "_schemas", 0, wire.batch([(json.dumps(key).encode(), json.dumps(value).encode())]))
 
 
-def find_command(directory: str, topic: str) -> list[str]:
-    return [harness.binary(), "find", directory, topic, "--decode", "--field", f"customer.id={CUSTOMER}", "--count"]
+def find_arguments(directory: str, topic: str) -> list[str]:
+    return ["find", directory, topic, "--decode", "--field", f"customer.id={CUSTOMER}", "--count"]
 
 
 def children_cpu_seconds() -> float:
@@ -68,14 +68,15 @@ def children_cpu_seconds() -> float:
 def count_with_find(directory: str, topic: str) -> tuple[int, float]:
     """Returns the number of matches and the CPU seconds."""
     before = children_cpu_seconds()
-    output = subprocess.run(find_command(directory, topic), stdout=subprocess.PIPE, check=True).stdout
+    output = harness.tool(*find_arguments(directory, topic))
     return int(output), children_cpu_seconds() - before
 
 
 def peak_memory_mb(directory: str, topic: str) -> float:
     """Polls the peak of `find`, because ru_maxrss would also cover the copy of Python that executes it."""
     peak_kib = 0
-    with subprocess.Popen(find_command(directory, topic), stdout=subprocess.DEVNULL) as process:
+    command = [harness.binary(), *find_arguments(directory, topic)]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
         while process.poll() is None:
             if found := re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{process.pid}/status").read_text()):
                 peak_kib = int(found[1])

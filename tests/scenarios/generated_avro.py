@@ -98,15 +98,17 @@ class SchemaGenerator:
         return {"type": kind, **spelling, **members}
 
     def reference(self, namespace, _):
-        return self.spell(self.rng.choice(self.finished), namespace)
+        return self.name_of_any(self.finished, namespace)
 
     def recursion(self, namespace, _):
-        return ["null", self.spell(self.rng.choice(self.open_records), namespace)]
+        return ["null", self.name_of_any(self.open_records, namespace)]
 
-    @staticmethod
-    def spell(named_type, enclosing):
-        namespace, name = named_type
-        return name if namespace in (enclosing, "") else f"{namespace}.{name}"
+    def name_of_any(self, named_types, enclosing):
+        """A type without a namespace cannot be named from inside a namespace, so "long" takes its place there."""
+        namespace, name = self.rng.choice(named_types)
+        if namespace == enclosing:
+            return name
+        return f"{namespace}.{name}" if namespace else "long"
 
 
 def cases(rng, schema_count, values_per_schema):
