@@ -7,6 +7,7 @@
 #include <thread>
 
 #include "decoding/decoder_testing.h"
+#include "decoding/search/field_filter.h"
 
 namespace cordwood::decoding::decoder_test {
 namespace {
@@ -42,6 +43,7 @@ TEST(Decoder, TellsTextFromFailures) {
   EXPECT_EQ(test.decode({.topic = "t"}, Part::value).status, Status::absent);
   EXPECT_EQ(test.value("\xff\xfe").status, Status::unrecognized);
   EXPECT_EQ(test.value(R"({"a":1} x)").status, Status::unrecognized);
+  EXPECT_EQ(test.value(R"([{"a":1},)").status, Status::unrecognized);
   EXPECT_EQ(test.value(std::string(200, '[') + std::string(200, ']')).status, Status::decoded);
   const TestDecoded deep = test.value(std::string(201, '[') + std::string(201, ']'));
   EXPECT_EQ(deep.status, Status::failed);
@@ -89,6 +91,8 @@ TEST(Decoder, DoesWhatItCanWithAnUnknownId) {
   EXPECT_EQ(avro.status, Status::failed);
   EXPECT_EQ(avro.reason, "schema 9 is unknown: the topic _schemas does not have it");
   EXPECT_EQ(test.value(framed(9, "2")).status, Status::failed);
+  EXPECT_EQ(test.value(framed(9, avro_string("12345"))).status, Status::failed);
+  EXPECT_EQ(test.value(framed(9, "\n{}")).json, "{}");
 }
 
 TEST(Decoder, DoesNotTakeALongKeyForAFailure) {
@@ -126,6 +130,11 @@ TEST(Decoder, LimitsTheJsonThatASmallPayloadBecomes) {
   EXPECT_EQ(decoded.status, Status::failed);
   EXPECT_THAT(decoded.reason, HasSubstr("64 MiB"));
   EXPECT_TRUE(decoded.json.empty());
+
+  const std::string payload = framed(1, avro_long(10'000) + std::string(10'001, '\0'));
+  DecoderSession session(test.decoder);
+  const FieldFilter filter = FieldFilter::parse(std::vector<std::string>{"$>1"}).value();
+  EXPECT_EQ(filter.match(session, {.topic = "t", .value = as_bytes(payload)}).verdict, Verdict::undecodable);
 }
 
 TEST(Decoder, LooksUpASchemaOnceForAllThreads) {
@@ -193,6 +202,27 @@ TEST(SchemaFile, ReadsUnframedAndFramedPayloads) {
   EXPECT_EQ(test.value(framed(9, kAda), "a.b").json, kAdaJson);
   EXPECT_EQ(test.value("\x22", "a.b").status, Status::failed);
   EXPECT_FALSE(test.value(kAda, "a").has_value());
+}
+
+TEST(SchemaFile, DoesNotReadAFrameAsFields) {
+  TestDecoder test(TestProperties{{"value.schema.file", "/s/r.avsc"}});
+  test.write_file("/s/r.avsc", R"({"type":"record","name":"R","fields":[{"name":"a","type":"int"},
+      {"name":"b","type":"int"},{"name":"c","type":"int"},{"name":"d","type":"int"},{"name":"e","type":"string"}]})");
+  // Without the frame, these bytes are four zeros and a string of 6 bytes.
+  EXPECT_EQ(test.value(framed(12, "\x02\x04\x06\x08\x02x")).json, R"({"a":1,"b":2,"c":3,"d":4,"e":"x"})");
+  EXPECT_EQ(test.value("\0\0\0\0\x02x"s).json, R"({"a":0,"b":0,"c":0,"d":0,"e":"x"})");
+}
+
+TEST(SchemaFile, MayBeASavedResponseOfARegistryOrAnyAvroTypeInJson) {
+  TestDecoder test(TestProperties{{"schema.files", "/s"}});
+  test.write_file("/s/1.json", fmt::format(R"({{"schema":{}}})", json_quoted(kUser)));
+  test.write_file("/s/2.json", fmt::format(R"({{"schemaType":"PROTOBUF","schema":{}}})", json_quoted(kTwoMessages)));
+  test.write_file("/s/3.json", R"({"type":"array","items":"User"})");
+  test.write_file("/s/4.json", R"({"type":"array","items":{"type":"integer"}})");
+  EXPECT_EQ(test.value(framed(1, kAda)).json, kAdaJson);
+  EXPECT_EQ(test.value(framed(2, "\0\x08\x05"s)).json, R"({"a":5})");
+  EXPECT_EQ(test.value(framed(3, "\x02" + std::string(kAda) + '\0')).json, fmt::format("[{}]", kAdaJson));
+  EXPECT_EQ(test.value(framed(4, "[1]")).json, "[1]");
 }
 
 TEST(SchemaFile, IsChosenByItsNameInAFolder) {

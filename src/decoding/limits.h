@@ -24,6 +24,7 @@ inline constexpr std::size_t kMaxSchemaBytes = std::size_t{8} << 20;  // one sch
 inline constexpr std::size_t kMaxSchemaReferences = 1000;             // direct and indirect
 inline constexpr std::size_t kMaxSchemaDepth = 500;
 inline constexpr std::size_t kMaxAvroNameBytes = 1024;  // with the namespace, which every type inside it repeats
+inline constexpr std::size_t kMaxAvroAliases = 10'000;  // further ones are ignored
 
 inline constexpr std::size_t kMaxSchemaTopicBytes = std::size_t{256} << 20;  // of the schemas in a registry's topic
 inline constexpr std::size_t kMaxSchemaFolderEntries = 100'000;              // with its subfolders

@@ -13,6 +13,7 @@
 #include "decoding/limits.h"
 #include "decoding/protobuf/protobuf.h"
 #include "decoding/values/json_reader.h"
+#include "decoding/values/json_writer.h"
 
 namespace cordwood::decoding {
 namespace {
@@ -20,6 +21,11 @@ namespace {
 bool is_plain_text(std::string_view text) {
   const auto is_binary = [](unsigned char c) { return c < ' ' && c != '\t' && c != '\n' && c != '\r' && c != 0x1B; };
   return std::ranges::none_of(text, is_binary) && is_utf8(text);
+}
+
+bool starts_json_container_or_string(std::string_view text) {
+  const std::size_t start = text.find_first_not_of(" \t\r\n");
+  return start != std::string_view::npos && std::string_view("{[\"").contains(text[start]);
 }
 
 Outcome decoded_as(Format format) {
@@ -54,12 +60,13 @@ class Recognition {
       return read ? decoded_as(format) : failed_as(format, read.error().what);
     }
     const std::optional<Frame> frame = find_frame(bytes_, headers, schemas_.part());
-    // Unframed Avro often starts with a zero byte, while framed Avro hardly ever matches its schema from the first
-    // byte on. The schema file is therefore tried before the frame.
+    // Unframed Avro often starts with a zero byte, so the schema file is tried before the frame. But a frame's five
+    // bytes can pass as empty fields and a length, so the frame wins if the payload after it fits too.
     if (const CompiledSchema* bound = schemas_.bound(); bound != nullptr && !(frame && frame->header_rest)) {
       const Result<void> read = attempt(bound->reader->read(bytes_, sink_));
-      if (read) return decoded_as(bound->format);
+      if (read && !(frame && fits(*frame, *bound))) return decoded_as(bound->format);
       if (!frame) return mismatch_with("its schema file", bound->format, read.error());
+      sink_.reset();
     }
     Outcome outcome = frame ? read_framed(*frame) : read_unframed();
     const bool lacks_schema = outcome.status != Status::decoded && outcome.status != Status::text;
@@ -95,37 +102,46 @@ class Recognition {
   }
 
   Outcome read_with_schema(const Frame& frame, const CompiledSchema& schema) {
-    const Result<void> read = attempt(read_payload(frame, schema));
+    const Result<void> read = attempt(read_payload(frame, schema, sink_));
     if (read) return decoded_as(schema.format);
     return mismatch_with("schema " + schema_id_text(frame.id), schema.format, read.error());
   }
 
-  Result<void> read_payload(const Frame& frame, const CompiledSchema& schema) {
+  static bool fits(const Frame& frame, const CompiledSchema& schema) {
+    std::string discarded;
+    JsonWriter checker(discarded, 0);
+    return read_payload(frame, schema, checker).has_value();
+  }
+
+  static Result<void> read_payload(const Frame& frame, const CompiledSchema& schema, ValueSink& sink) {
     if (schema.format == Format::protobuf) {
       const ProtobufFrame protobuf = TRY(ProtobufFrame::parse(frame));
       const PayloadReader* reader = schema.reader.get();
       if (schema.messages) reader = TRY(schema.messages->message_at(protobuf.indexes()));
-      return reader->read(protobuf.message(), sink_);
+      return reader->read(protobuf.message(), sink);
     }
-    Result<void> read = schema.reader->read(frame.payload, sink_);
+    Result<void> read = schema.reader->read(frame.payload, sink);
     if (read || !schema.is_avro_bytes) return read;
     // For the schema "bytes", Confluent's serializers leave out the length, while Avro's own encoder writes it.
-    sink_.reset();
-    sink_.bytes(frame.payload);
+    sink.reset();
+    sink.bytes(frame.payload);
     return {};
   }
 
   Outcome read_without_schema(const Frame& frame, const Error& cause) {
     std::string reason = cause.what;
     if (const CompiledSchema* bound = schemas_.bound()) {
-      const Result<void> read = attempt(read_payload(frame, *bound));
+      const Result<void> read = attempt(read_payload(frame, *bound, sink_));
       if (read) return decoded_as(bound->format);
       reason += "; " + mismatch_with("its schema file", bound->format, read.error()).reason;
     }
     // A single digit is also a small number in Avro, and a single zero byte an empty Protobuf message.
     const bool is_telling = frame.payload.size() > 1 || schemas_.format() != Format::automatic;
-    if (is_telling && may_be(Format::json)) {
-      const Result<void> read = attempt(read_json(as_text(frame.payload), sink_));
+    // The length of an Avro string can look like a blank, and its digits like a number.
+    const std::string_view text = as_text(frame.payload);
+    const bool is_padded = text.find_first_of(" \n") == 0 && !starts_json_container_or_string(text);
+    if (schemas_.format() == Format::json || (is_telling && !is_padded && may_be(Format::json))) {
+      const Result<void> read = attempt(read_json(text, sink_));
       if (read) return {.status = Status::decoded, .format = Format::json, .reason = std::move(reason)};
       if (read.error().code == Errc::limit) return failed_as(Format::json, reason + "; " + read.error().what);
     }
@@ -159,14 +175,15 @@ class Recognition {
 
   Outcome guess_unframed() {
     const std::string_view text = text_without_mark();
-    const std::size_t start = text.find_first_not_of(" \t\r\n");
     // Text such as 17 or true stays text, as StringSerializer wrote it.
-    if (start != std::string_view::npos && std::string_view("{[\"").contains(text[start])) {
+    if (starts_json_container_or_string(text)) {
       const Result<void> read = attempt(read_json(text, sink_));
       if (read) return decoded_as(Format::json);
       if (read.error().code == Errc::limit) return failed_as(Format::json, read.error().what);
       // Log lines start with a bracket or a quote too, but hardly with a brace.
-      if (text.starts_with('{')) return {.status = Status::unrecognized, .reason = read.error().what};
+      if (text.starts_with('{') || text.starts_with("[{")) {
+        return {.status = Status::unrecognized, .reason = read.error().what};
+      }
     }
     if (is_plain_text(text)) return {.status = Status::text};
     // Binary keys are mostly numbers or hashes, and some of those would pass as Protobuf.

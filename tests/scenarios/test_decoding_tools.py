@@ -151,6 +151,12 @@ def test_undecodable_records_are_shown_raw_and_counted(find, cordwood, write_log
         assert "because 1 record could" in cordwood("find", "data", "mixed", *search, "--limit", 1).stderr
 
 
+def test_a_short_key_without_its_schema_makes_a_search_incomplete(cordwood, write_log):
+    write_log("t-0", [(framed(2, avro_string("US")), None)])  # 8 bytes, like a long
+    assert "incomplete" in cordwood("find", "t-0", "--decode", "--key", "US").stderr
+    assert cordwood("find", "t-0", "--decode").stderr == ""
+
+
 def test_excluded_records_do_not_make_a_search_incomplete(cordwood, write_log):
     write_log("t-0", [UNKNOWN], attributes=TRANSACTIONAL, producer_id=1, producer_epoch=0, base_sequence=0)
     assert "incomplete" in cordwood("find", "t-0", "--field", "a=1").stderr

@@ -148,6 +148,7 @@ class AvroParser {
     const Definition definition{&json, namespace_of(name)};
     if (!definitions_.emplace(name, definition).second) duplicate_name_ = name;
     for (const JsonValue& alias : array_member(json, "aliases")) {
+      if (aliases_.size() == kMaxAvroAliases) break;
       if (alias.is_string()) aliases_.emplace(qualified_name(text_of(alias), definition.space), definition);
     }
     for (const JsonValue& field : array_member(json, "fields")) {

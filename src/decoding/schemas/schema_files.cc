@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
 
@@ -55,8 +56,30 @@ Result<void> list_schema_folder(io::FileSystem& fs, const io::Path& folder, std:
 
 // Avro schemas are often saved as .json too. These forms are not valid in JSON Schema.
 bool looks_like_avro_schema(const JsonValue& json) {
+  constexpr std::array<std::string_view, 9> kAvroOnlyTypes = {"record", "enum", "fixed", "map",   "bytes",
+                                                              "int",    "long", "float", "double"};
   const std::string_view type = text_member(json, "type").value_or("");
-  return json.is_array() || json.is_string() || type == "record" || type == "enum" || type == "fixed";
+  if (const JsonValue* items = find_member(json, "items"); type == "array" && items != nullptr) {
+    return !items->is_array() && looks_like_avro_schema(*items);
+  }
+  return json.is_array() || json.is_string() || std::ranges::count(kAvroOnlyTypes, type) > 0;
+}
+
+// A saved response of a registry has the schema as a string in its member "schema".
+bool looks_like_registry_response(const JsonValue& json) {
+  return text_member(json, "schema") && find_member(json, "type") == nullptr;
+}
+
+// Returns the format and the text of the schema in a file.
+Result<SchemaDocument> document_of_file(const io::Path& path, const std::string& text) {
+  const std::string extension = extension_of(path);
+  const Result<JsonValue> json = parse_schema_json(text);
+  if (json && looks_like_registry_response(*json)) return read_schema_document(*json);
+  if (extension == ".proto") return SchemaDocument{.format = Format::protobuf, .text = text};
+  if (extension == ".avsc") return SchemaDocument{.format = Format::avro, .text = text};
+  if (!json && extension == ".json") return json.error();
+  if (!json) return Error{Errc::invalid, "the name of a schema file must end in .avsc, .proto or .json"};
+  return SchemaDocument{.format = looks_like_avro_schema(*json) ? Format::avro : Format::json, .text = text};
 }
 
 }  // namespace
@@ -105,18 +128,11 @@ Result<void> SchemaFiles::list_roots() {
 
 Result<CompiledSchema> SchemaFiles::compile_text(const io::Path& path, const std::string& text,
                                                  const std::string& message) {
-  const std::string extension = extension_of(path);
-  if (extension == ".proto") {
-    const auto imports = [&](std::string_view name) { return read_import(path, name); };
-    return CompiledSchema::protobuf(path, text, imports, message);
-  }
-  if (extension != ".avsc") {
-    const Result<JsonValue> json = parse_schema_json(text);
-    if (!json && extension == ".json") return json.error();
-    if (!json) return Error{Errc::invalid, "the name of a schema file must end in .avsc, .proto or .json"};
-    if (!looks_like_avro_schema(*json)) return CompiledSchema::json();
-  }
-  return CompiledSchema::avro(text, avro_references(path));
+  const SchemaDocument document = TRY(document_of_file(path, text));
+  if (document.format == Format::json) return CompiledSchema::json();
+  if (document.format == Format::avro) return CompiledSchema::avro(document.text, avro_references(path));
+  const auto imports = [&](std::string_view name) { return read_import(path, name); };
+  return CompiledSchema::protobuf(path, document.text, imports, message);
 }
 
 // A file that cannot be read is left out. If the schema needs it, the parser names the missing type.
@@ -133,9 +149,12 @@ std::vector<std::string> SchemaFiles::avro_references(const io::Path& path) {
   std::size_t bytes = 0;
   for (const io::Path& candidate : candidates) {
     if (bytes > kMaxSchemaBytes) break;
-    if (extension_of(candidate) != ".avsc") continue;
-    if (Result<std::string> text = read_schema_file(fs_, candidate))
-      bytes += texts.emplace_back(std::move(*text)).size();
+    if (extension_of(candidate) != ".avsc" && extension_of(candidate) != extension_of(path)) continue;
+    const Result<std::string> text = read_schema_file(fs_, candidate);
+    if (!text) continue;
+    Result<SchemaDocument> document = document_of_file(candidate, *text);
+    if (!document || document->format != Format::avro) continue;
+    bytes += texts.emplace_back(std::move(document->text)).size();
   }
   return texts;
 }

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -73,8 +74,11 @@ class FieldMatcher final : public ValueSink {
       : condition_(condition), path_end_(Positions{1} << condition.path.size()) {}
 
   bool has_match() const { return has_match_; }
+  // A long enum symbol can repeat many times in a small payload.
+  bool is_too_long() const { return compared_bytes_ > kMaxJsonBytes; }
 
   void reset() override {
+    compared_bytes_ = 0;
     has_match_ = false;
     positions_ = 1;
     depth_ = 0;
@@ -114,7 +118,9 @@ class FieldMatcher final : public ValueSink {
     if (is_at_path_end()) test(compare_number(text, condition_));
   }
   void string(std::string_view text) override {
-    if (is_at_path_end()) test(compare_string(text, condition_));
+    if (!is_at_path_end() || is_too_long()) return;
+    compared_bytes_ += text.size();
+    test(compare_string(text, condition_));
   }
 
  private:
@@ -148,6 +154,7 @@ class FieldMatcher final : public ValueSink {
   const FieldCondition& condition_;
   const Positions path_end_;
   bool has_match_ = false;
+  std::size_t compared_bytes_ = 0;
   Positions positions_ = 1;  // of the next value
   std::size_t depth_ = 0;
   std::array<Level, kMaxDepth> levels_;  // not initialized, because a matcher is created for each record
@@ -159,6 +166,7 @@ SearchOutcome match_condition(const FieldCondition& condition, DecoderSession& s
   if (outcome.status == Status::absent) matcher.null();
   if (outcome.status == Status::text) matcher.string(as_text(*record.bytes(condition.part)));
   if (matcher.has_match()) return {.verdict = Verdict::match};
+  if (matcher.is_too_long()) return {.verdict = Verdict::undecodable, .reason = std::string(kTooMuchJson)};
 
   const bool uses_numbers = !condition.path.empty() && condition.path.front().index;
   const bool lacks_names = outcome.status == Status::by_field_number && !uses_numbers;

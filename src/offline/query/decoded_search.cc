@@ -44,7 +44,10 @@ SearchOutcome DecodedSearch::match_text(Part part, const Test& test) {
   if (!stored) return {};
   const DecodedPart* found = decoded(part);
   if (test(found != nullptr && found->outcome.has_value() ? as_bytes(found->text) : *stored)) return {Verdict::match};
-  if (found != nullptr && found->is_undecoded) return {Verdict::undecodable, found->outcome.reason};
+  if (found == nullptr) return {};
+  // An 8-byte key with an unknown id gets no warning when printed, but it may be an Avro string such as "US".
+  const bool lacks_schema = found->outcome.schema_id && !found->outcome.has_value();
+  if (found->is_undecoded || lacks_schema) return {Verdict::undecodable, found->outcome.reason};
   return {};
 }
 
