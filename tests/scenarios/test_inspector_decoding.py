@@ -13,6 +13,7 @@ from urllib.parse import urlencode
 import harness
 import pytest
 import security_keys
+from confluent_kafka import Producer
 from inspector_http import Inspector
 from mock_registry import MockRegistry, framed, produce
 from test_inspector_cluster import start
@@ -148,6 +149,17 @@ def test_a_registry_with_tls_keeps_its_password_hidden(serve, tmp_path):
     described = harness.tool("configs", "--bootstrap-server", broker.address(), "--describe", "--all", "--broker", "1")
     assert SCHEMA + "registry.url" in described
     assert password not in described + json.dumps([values, topic.http.api("settings")]) + broker.output()
+
+
+def test_an_export_keeps_the_offset_order_whatever_the_timestamps(serve):
+    broker, topic = serve([(None, "first")])
+    producer = Producer({"bootstrap.servers": broker.address()})
+    for timestamp in (3000, 1000, 4000, 2000):
+        producer.produce("t", "v", partition=0, timestamp=timestamp)
+    assert producer.flush(harness.TIMEOUT_SECONDS) == 0
+    assert [line["offset"] for line in topic.export()] == [0, 1, 2, 3, 4]
+    assert [line["offset"] for line in topic.export(order="newest")] == [4, 3, 2, 1, 0]
+    assert [line.get("offset") for line in topic.export(limit=2)] == [0, 1, None]
 
 
 def test_schemas_come_from_files(serve, tmp_path):

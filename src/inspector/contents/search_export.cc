@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -20,6 +22,27 @@ namespace {
 
 constexpr std::int64_t kExportSliceMatches = 1000;
 
+// A page is sorted by timestamp, which producers choose. This keeps its sequence of partitions, but puts the matches
+// of each partition back into offset order.
+void restore_offset_order(std::vector<api::Match>& matches) {
+  std::map<std::int64_t, std::vector<api::Match>> highest_first;  // by partition
+  std::vector<std::int64_t> partitions;
+  partitions.reserve(matches.size());
+  for (api::Match& match : matches) {
+    partitions.push_back(match.partition);
+    highest_first[partitions.back()].push_back(std::move(match));
+  }
+  for (auto& [partition, own] : highest_first) {
+    std::ranges::sort(own, std::greater(), [](const api::Match& match) { return match.record.offset; });
+  }
+  matches.clear();
+  for (const std::int64_t partition : partitions) {
+    std::vector<api::Match>& own = highest_first[partition];
+    matches.push_back(std::move(own.back()));
+    own.pop_back();
+  }
+}
+
 class SearchExport final : public net::BodySource {
  public:
   SearchExport(Source& source, const Clock& clock, TopicScan scan, api::ExportFormat format, std::int64_t limit)
@@ -33,6 +56,7 @@ class SearchExport final : public net::BodySource {
     Result<api::MatchPage> page = scan_.advance(source_, clock_, static_cast<std::size_t>(wanted));
     if (!page) return finish(std::move(piece), {"the search failed: " + page.error().message()});
     deleted_offsets_ += page->deleted_offsets;
+    if (scan_.order() == ScanOrder::oldest) restore_offset_order(page->rows);
     for (const api::Match& match : page->rows) {
       if (written_ == limit_) {
         std::vector<std::string> reasons = gaps_of(*page);

@@ -47,6 +47,7 @@ class TopicScan {
   // Whether a search has read all that it can. A follower never finishes.
   bool is_finished() const;
   Kind kind() const { return kind_; }
+  ScanOrder order() const { return order_; }
   const std::string& topic() const { return topic_; }
 
  private:
