@@ -5,10 +5,11 @@ import csv
 import io
 import json
 import re
+import socket
 import struct
 import urllib.error
 import urllib.request
-from urllib.parse import urlencode
+from urllib.parse import urlencode, urlsplit
 
 import harness
 import pytest
@@ -160,6 +161,26 @@ def test_an_export_keeps_the_offset_order_whatever_the_timestamps(serve):
     assert [line["offset"] for line in topic.export()] == [0, 1, 2, 3, 4]
     assert [line["offset"] for line in topic.export(order="newest")] == [4, 3, 2, 1, 0]
     assert [line.get("offset") for line in topic.export(limit=2)] == [0, 1, None]
+
+
+def test_an_export_without_chunks_fails_if_the_broker_stops(serve):
+    # More than the sockets can buffer.
+    broker, topic = serve([(None, b"\xff" * 900_000)] * 16)
+
+    def start_export(query):
+        client = socket.create_connection(("127.0.0.1", urlsplit(topic.http.url).port), harness.TIMEOUT_SECONDS)
+        with client:
+            client.sendall(f"GET /api/v1/topics/t/search/export?{query} HTTP/1.0\r\nHost: localhost\r\n\r\n".encode())
+            response = client.makefile("rb")
+        assert b"200 OK" in response.readline()
+        return response
+
+    with start_export("limit=1") as whole:
+        assert b"than the limit" in whole.read()
+    with start_export("format=csv") as cut:
+        broker.stop()
+        with pytest.raises(ConnectionResetError):
+            cut.read()
 
 
 def test_schemas_come_from_files(serve, tmp_path):

@@ -285,6 +285,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
 
   void close() {
     is_closed_ = true;
+    if (resets_on_close_) stream_.tcp().close();  // before anything can end the stream in the regular way
     stream_.close();
   }
   bool is_closed() const { return is_closed_; }
@@ -479,6 +480,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     if (!head_only_) {
       ++server_.body_source_count;
       body_source_ = std::move(source);
+      set_reset_on_close(!takes_chunks_);
     }
     http::response<http::empty_body> response(static_cast<http::status>(answer.status), 11);
     set_headers(response, answer);
@@ -488,6 +490,13 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
     std::ostringstream header;
     header << response.base();
     write_piece(std::move(header).str(), head_only_);
+  }
+
+  // Without chunks, only a reset shows that a body is incomplete. Proxies such as nginx often use HTTP/1.0.
+  void set_reset_on_close(bool resets) {
+    resets_on_close_ = resets;
+    const linger option{.l_onoff = resets ? 1 : 0, .l_linger = 0};
+    (void)::setsockopt(stream_.tcp().socket().native_handle(), SOL_SOCKET, SO_LINGER, &option, sizeof option);
   }
 
   // A search may have nothing to write for a long time, so a failed write would come too late.
@@ -506,7 +515,10 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
 
   void send_piece(std::optional<std::string> piece) {
     if (server_.stopping || (piece && piece->empty() && has_client_left())) return close();
-    if (!piece) return write_piece(takes_chunks_ ? "0\r\n\r\n" : "", true);
+    if (!piece) {
+      set_reset_on_close(false);
+      return write_piece(takes_chunks_ ? "0\r\n\r\n" : "", true);
+    }
     if (piece->empty()) return request_piece();
     write_piece(takes_chunks_ ? fmt::format("{:x}\r\n{}\r\n", piece->size(), *piece) : std::move(*piece), false);
   }
@@ -548,6 +560,7 @@ class HttpServer::Impl::Session : public std::enable_shared_from_this<Session> {
   std::shared_ptr<EventStream> events_;
   std::string event_;
   bool takes_chunks_ = false;
+  bool resets_on_close_ = false;
   std::shared_ptr<BodySource> body_source_;  // only next() runs on a worker
   std::string piece_;
   bool writing_ = false;
