@@ -23,7 +23,10 @@ std::unique_ptr<Source> open_stopped_source(const StoppedBroker& stopped) {
   if (!metadata.empty() && std::ranges::count(directories, metadata) == 0) directories.push_back(metadata);
   auto source = DirectorySource::open(*environment.fs, *environment.clock, *environment.random,
                                       fmt::format("{}", fmt::join(directories, ",")), std::nullopt);
-  if (source) return *std::move(source);
+  if (source) {
+    (*source)->mark_as_stopped_member();
+    return *std::move(source);
+  }
   return std::make_unique<EmptySource>(stopped.config.node_id,
                                        "the broker's data cannot be shown: " + source.error().message());
 }

@@ -64,7 +64,12 @@ def test_every_broker_covers_the_whole_topic(tmp_path, wait_until):
         wait_until(lambda: get("topics/t")["partitions"][2]["leader"] == 2, "a new leader")
         wait_until(lambda: complete_search(get, "key=k2") == ["k2"], "the record at the new leader")
         wait_until(lambda: at[3].get("about").get("mode") == "directory", "the stopped broker's directory")
-        assert_incomplete(search(at[3].get)[1], [0], "no replica")
+        # The other brokers may have got records since this one stopped.
+        keys, last = search(at[3].get)
+        assert "k2" in keys
+        assert_incomplete(last, [0, 1, 2], "see broker")
+        assert at[3].get("topics/t/partitions/2/records?offset=0")["incomplete"]
+        assert at[3].call("topics/t/partitions/2/records/1/value")[0] == 409
 
         at[1].post("cluster/brokers/2", action="kill")
         wait_until(lambda: [row["leader"] for row in get("topics/t")["partitions"]] == [1, None, None], "no leaders")

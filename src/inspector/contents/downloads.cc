@@ -52,6 +52,10 @@ net::HttpAnswer attachment_answer(std::string content_type, std::string file_nam
 Result<void> visit_record_at(PartitionReader& reader, Offset offset,
                              const std::function<void(const RecordInEntry&)>& visit) {
   const LogBounds& bounds = reader.bounds();
+  if (offset >= bounds.log_end && !reader.doubt().empty()) {
+    return Error{Errc::io, fmt::format("this broker's replica ends before offset {}, and the leader cannot be read: {}",
+                                       offset, reader.doubt())};
+  }
   if (offset < bounds.log_start || offset >= bounds.log_end) {
     return Error{Errc::not_found, fmt::format("offset {} is not in the log, which starts at {} and ends at {}", offset,
                                               bounds.log_start, bounds.log_end)};

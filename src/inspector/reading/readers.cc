@@ -62,7 +62,7 @@ Result<void> read_partition(Source& source, const TopicPartition& partition, con
     }
     return read_local_files(source, partition, error.message(), use);
   }
-  return read_local_files(source, partition, {}, use);
+  return read_local_files(source, partition, source.doubt_about(partition), use);
 }
 
 Result<LogBounds> replica_bounds(Source& source, const TopicPartition& partition) {

@@ -30,6 +30,8 @@ constexpr std::size_t kMinStretchMatches = 10;
 // How many of the newest records a follower starts with.
 constexpr std::size_t kFollowBacklog = 20;
 
+constexpr const char* kOnlyReplicaRead = "only this broker's replica was read, which may lack records: ";
+
 }  // namespace
 
 struct TopicScan::Slice {
@@ -96,6 +98,8 @@ void TopicScan::update_bounds(Slice& slice) {
     Position& position = *asked[i];
     position.uses_replica = false;
     if (found[i]) {
+      const std::string doubt = position.has_range ? std::string() : slice.source.doubt_about(names[i]);
+      if (!doubt.empty()) coverage_.add_unread(position.partition, kOnlyReplicaRead + doubt);
       set_bounds(slice, position, *found[i]);
       if (!position.has_work()) position.trouble.reset();
       continue;
@@ -105,7 +109,7 @@ void TopicScan::update_bounds(Slice& slice) {
     if (const Result<LogBounds> own = replica_bounds(slice.source, names[i])) {
       position.uses_replica = true;
       set_bounds(slice, position, *own);
-      position.trouble->reason = "only this broker's replica was read, which may lack records: " + error.message();
+      position.trouble->reason = kOnlyReplicaRead + error.message();
       if (kind_ == Kind::search) coverage_.add_unread(position.partition, std::exchange(position.trouble, {})->reason);
     } else if (kind_ == Kind::search) {
       give_up(position, error);

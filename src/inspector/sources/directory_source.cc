@@ -402,6 +402,15 @@ api::About DirectorySource::about() {
 
 Placement DirectorySource::placement() { return look()->placement(); }
 
+std::string DirectorySource::doubt_about(const TopicPartition& partition) {
+  if (!is_stopped_member_) return {};
+  const Placement here = placement();
+  const broker::metadata::PartitionState* state = here.image->partition(partition);
+  std::vector<NodeId> others = state == nullptr ? std::vector<NodeId>() : state->replicas;
+  std::erase(others, here.self);
+  return others.empty() ? std::string() : "this broker is stopped; see " + broker_words(others);
+}
+
 api::BrokerSettings DirectorySource::broker_settings() {
   const auto look = this->look();
   return view_stored_broker_settings(look->data.config, *look->data.image);

@@ -34,6 +34,8 @@ class DirectorySource final : public Source {
   bool is_of_secured_broker();
   // Reads a registry's topic from the files as they are at each call, so it does not wait for this source to refresh.
   decoding::SchemaFeed schemas_feed(std::string topic);
+  // Declares that the cluster runs on without this broker. Call it before other threads use the source.
+  void mark_as_stopped_member() { is_stopped_member_ = true; }
 
   api::Mode mode() const override { return api::Mode::directory; }
   api::About about() override;
@@ -47,6 +49,7 @@ class DirectorySource final : public Source {
   Result<PartitionAt> partition_files(const TopicPartition& partition) override;
   std::shared_ptr<const storage::PartitionLog> log(const TopicPartition& partition) override;
   PartitionBounds bounds(const TopicPartition& partition) override;
+  std::string doubt_about(const TopicPartition& partition) override;
   std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) override;
   Result<std::vector<GroupFacts>> groups() override;
   std::vector<std::string> group_warnings() override;
@@ -77,6 +80,7 @@ class DirectorySource final : public Source {
   const std::string dirs_;
   const std::optional<std::string> config_file_;
   const std::shared_ptr<storage::OpenFiles> open_files_;
+  bool is_stopped_member_ = false;
 
   Mutex mu_;  // nothing is read under it
   std::shared_ptr<const Look> look_ GUARDED_BY(mu_);

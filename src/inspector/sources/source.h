@@ -155,6 +155,8 @@ class Source {
     return local;
   }
   virtual ReplicaStanding standing(const TopicPartition& /*partition*/) { return ReplicaStanding::authoritative; }
+  // Why an `authoritative` replica may still lack records that other brokers have; empty if there is no such doubt.
+  virtual std::string doubt_about(const TopicPartition& /*partition*/) { return {}; }
   // Null only if every standing is `authoritative`.
   virtual BrokerRequests* broker_requests() { return nullptr; }
   // What retention makes of its segments, oldest first; nothing where that is not known. No log is opened for it.
