@@ -30,7 +30,9 @@ class Inspector:
                 *(("GET", target, None) if body is None else ("POST", target, json.dumps(body))), headers
             )
             response = connection.getresponse()
-            return SimpleNamespace(status=response.status, headers=response.headers, text=response.read().decode())
+            is_binary = response.headers["Content-Type"] == "application/octet-stream"
+            text = response.read().decode("latin-1" if is_binary else "utf-8")
+            return SimpleNamespace(status=response.status, headers=response.headers, text=text)
         finally:
             connection.close()
 

@@ -192,10 +192,12 @@ def every_route(inspector, segment):
     for name, path in re.findall(r"^GET (\w+) (\S+)", schema, re.MULTILINE):
         if name in ("events", "demo"):  # a stream of counters, and a broker of its own
             continue
-        choices = {"batch": [{"position": p} for p in positions], "life": [{"offset": r["offset"]} for r in rows]}
+        choices = {"batch": [{"position": p} for p in positions]}
+        choices |= {route: [{"offset": r["offset"]} for r in rows] for route in ("life", "record_key", "record_value")}
         for choice in choices.get(name, [{}]):
             response = inspector.request(f"{path.format(**values, **choice)}?{queries.get(name, '')}")
-            assert response.status in (200, 404), (name, response.text)
+            is_withheld = name in ("record_key", "record_value") and "is withheld" in response.text
+            assert response.status in ((409,) if is_withheld else (200, 404)), (name, response.text)
             texts.append(response.text)
     return "\n".join(texts)
 
