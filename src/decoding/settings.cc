@@ -79,8 +79,7 @@ struct RegistryAddress {
 // The errors quote nothing, because any part of a malformed URL may belong to the password.
 Result<RegistryAddress> parse_registry_url(std::string_view text) {
   const std::size_t scheme_end = text.find("://");
-  const Error not_http{Errc::invalid,
-                       "each URL must start with https:// or http://; write a comma in a password as %2C"};
+  Error not_http{Errc::invalid, "each URL must start with https:// or http://; write a comma in a password as %2C"};
   if (scheme_end == std::string_view::npos) return not_http;
   const std::string_view rest = text.substr(scheme_end + 3);
   const std::size_t at = rest.rfind('@');
