@@ -138,10 +138,10 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
       "allow.everyone.if.no.acl.found", "principal.builder.class", "max.connection.creation.rate",
       "connections.max.reauth.ms", "connection.failed.authentication.delay.ms", "cordwood.sasl.jaas.file",
       "java.security.auth.login.config", "cordwood.inspector.metrics.token", "cordwood.client.metrics.log"};
-  // The parts of broker/security/, and node/http/http_settings.cc, read these from Config::given.
+  // The parts of broker/security/, node/http/http_settings.cc and the inspector's decoder read these from Config::given.
   const std::string_view security_prefixes[] = {
       "ssl.", "sasl.", "delegation.token.", "quota.window.", "controller.quota.window.", "org.apache.kafka.sasl.",
-      "cordwood.inspector.ssl."};
+      "cordwood.inspector.ssl.", "cordwood.inspector.schema."};
   // Share groups, streams groups and client metrics look their settings up by name. Not all of these take effect.
   const std::string_view looked_up_prefixes[] = {"group.share.", "group.streams.", "share.coordinator.",
                                                  "errors.deadletterqueue.", "telemetry."};

@@ -1,7 +1,6 @@
 <!-- A partition whose files are not open on this broker: its records, its replicas, and where to see the files. -->
 <script lang="ts">
   import Note from '../../components/common/Note.svelte';
-  import Problem from '../../components/common/Problem.svelte';
   import Tabs from '../../components/common/Tabs.svelte';
   import * as api from '../../lib/api';
   import { keysChoosePartition, visible } from '../../lib/contents';
@@ -27,9 +26,9 @@
   const found = $derived(loaded.value);
   const holders = $derived(found?.holders.filter((holder) => holder.broker !== subject.value?.node_id) ?? []);
 
+  const problem = $derived(found === null ? (loaded.error?.message ?? null) : found.problem);
   // The replicas show how a repair is going, and why there is no leader.
-  const prefersReplicas = $derived(isClosed || (found?.problem ?? null) !== null);
-  const now = $derived(tab === 'replicas' || (tab !== 'records' && prefersReplicas) ? 'replicas' : 'records');
+  const now = $derived(tab === 'replicas' || (tab !== 'records' && isClosed) ? 'replicas' : 'records');
   const place = $derived(['topics', topic, partition]);
   const tabs = $derived([
     { id: 'records', title: 'Records', href: href(place, { tab: 'records' }) },
@@ -50,15 +49,13 @@
     {/each}.
   </p>
 {/if}
-{#if loaded.error !== null}<Problem error={loaded.error} stale={found !== null} retry={() => loaded.reload()} />{/if}
-{#if found !== null}
-  <Tabs label="Partition views" {tabs} {now} />
-  {#if now === 'replicas'}
-    <ReplicasTab {topic} {partition} />
-  {:else if found.log_start === null}
-    <Note kind="damaged">The records cannot be read: {visible(found.problem ?? '')}.</Note>
-  {:else}
-    {@const keyed = keysChoosePartition(found.internal, found.topic_partitions)}
-    <RecordsTab {topic} {partition} {query} {keyed} logStart={found.log_start} />
-  {/if}
+<Tabs label="Partition views" {tabs} {now} />
+{#if now === 'replicas'}
+  <ReplicasTab {topic} {partition} />
+{:else if problem !== null}
+  <Note kind="damaged">The records cannot be read: {visible(problem)}.</Note>
+  <ReplicasTab {topic} {partition} />
+{:else if found !== null}
+  {@const keyed = keysChoosePartition(found.internal, found.topic_partitions)}
+  <RecordsTab {topic} {partition} {query} {keyed} logStart={found.log_start ?? '0'} />
 {/if}
