@@ -2,8 +2,9 @@
 //
 // A scan works in short slices, one per HTTP request, so that it cannot keep a worker from other viewers. Between
 // slices it holds no file and no log: retention, compaction and deletion proceed as if it did not exist. Each slice
-// decides anew where a partition is read, so a scan survives leader changes. Thread safety: a plain value. A copy is an
-// independent scan.
+// looks up which broker to read a partition from, so a scan survives leader changes.
+//
+// Thread safety: a plain value. A copy is an independent scan.
 #pragma once
 
 #include <cstddef>
