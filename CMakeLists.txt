@@ -62,7 +62,7 @@ if(CORDWOOD_TESTS)
 endif()
 
 # One library per folder, linked to its row of the layer table (docs/contributing/ARCHITECTURE.md) and to nothing else of ours.
-set(public_folders base io record protocol security storage net broker node cordwood)
+set(public_folders base io record protocol security storage remote_log net broker node cordwood)
 foreach(folder IN LISTS public_folders)
   add_subdirectory(src/${folder})
 endforeach()

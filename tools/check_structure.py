@@ -26,7 +26,7 @@ LAYERS = {
         "role security",
         "replication admin preflight",
         "coordinator",
-        "groups transactions share_state telemetry",
+        "groups transactions share_state telemetry tiering",
         "produce fetch share_fetch",
         "broker.h handlers pipeline controller_node view totals maintenance local_connection integrity",
         "broker.cc lifecycle cluster",

@@ -18,7 +18,7 @@ cordwood_schema(broker_records PREFIX broker/transactions NAMESPACE cordwood::br
                 UNITS 1 SCHEMAS ${CMAKE_CURRENT_SOURCE_DIR}/transactions/transaction_records.schema)
 
 cordwood_library(broker DEPS cordwood_base cordwood_record cordwood_protocol cordwood_storage cordwood_broker_records
-                 cordwood_security Boost::json
+                 cordwood_security cordwood_remote_log Boost::json
                  TEST_DEPS cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing)
 
 # The descriptions that DescribeConfigs returns.
