@@ -34,6 +34,9 @@ namespace protocol {
 class ClientLoop;
 class Network;
 }
+namespace remote_log {
+class ObjectStore;
+}
 }
 
 namespace cordwood::broker {
@@ -52,6 +55,9 @@ class Coordinator;
 }
 namespace telemetry {
 class ClientMetrics;
+}
+namespace tiering {
+class RemoteLogManager;
 }
 namespace transactions {
 class Coordinator;
@@ -114,6 +120,10 @@ class Broker {
     // Clear this if the broker will not listen. It then reads no key store or JAAS file and fetches no keys, and
     // closes every connection that claims to come from a SASL listener.
     bool serves_clients = true;
+    // If set, the pools that call the remote store run their tasks here instead of on threads. It must outlive the broker.
+    Executor* remote_executor = nullptr;
+    // If set, it takes the place of the configured store, whose layout still applies. It does not switch tiering on.
+    std::shared_ptr<remote_log::ObjectStore> object_store = nullptr;
   };
   // Opens the directories (formatting empty ones), replays metadata, loads logs and takes leadership. When it returns,
   // requests succeed; listening is the caller's. A partition whose log still recovers (partitions().loading() says how
@@ -163,6 +173,8 @@ class Broker {
   FetchService& fetches() { return *fetches_; }
   RequestLimiter& request_limiter() { return *request_limiter_; }
   RequestWorker& request_worker() { return *request_worker_; }
+  // Null unless remote storage is configured.
+  tiering::RemoteLogManager* remote_logs() const { return remote_logs_.get(); }
 
   metadata::MetadataSource& metadata_source() const { return *metadata_source_; }
   std::shared_ptr<const metadata::Image> image() const { return metadata_source_->image(); }
@@ -269,6 +281,7 @@ class Broker {
   std::unique_ptr<storage::GroupCommit> group_commit_;
   std::unique_ptr<PartitionFlusher> flusher_;
   std::unique_ptr<TopicCreator> topic_creator_;
+  std::shared_ptr<tiering::RemoteLogManager> remote_logs_;
   std::unique_ptr<FetchSessionCache> fetch_sessions_;
   std::unique_ptr<ProducerIdAllocator> producer_ids_;
   std::unique_ptr<RequestLimiter> request_limiter_;

@@ -80,6 +80,9 @@ class TestBroker {
 
   // Small enough for tests: no delays, one partition of __consumer_offsets.
   static Config test_config();
+  // The same with remote storage in the directory "/remote" of files(), and one partition of __remote_log_metadata.
+  // The pools that call the store run on the loop, unless start_options.remote_executor is set.
+  static Config tiered_config();
 
   Broker& operator*() { return *broker_; }
   Broker* operator->() { return broker_.get(); }
@@ -115,6 +118,10 @@ class TestBroker {
   void step() { loop_.run_ready(); }
   // Returns once the background thread has done all that was posted or due.
   void wait_for_background();
+  // Returns once the catalogs have loaded, and all that can be copied or deleted remotely has been, or has failed.
+  void run_remote_tasks();
+  // Rolls the partition's log, copies its closed segments, and applies local retention.
+  void tier(const std::string& topic, std::int32_t partition = 0);
 
   // Waits until every partition of it leads. Throws when it cannot be made.
   void create_topic(const std::string& name, std::int32_t partitions = 1,
