@@ -58,6 +58,7 @@ class SegmentStore {
 
   // Copies `source` under the names of `segment`, and returns the custom metadata for the catalog. Every batch is
   // checked on its way, and a corrupt one fails the upload. After success, the copy is complete and durable.
+  // After a failure, some objects may exist. is_source_failure() says which side has failed.
   virtual Result<std::optional<ByteVector>> upload(const RemoteSegment& segment, const storage::ClosedSegment& source,
                                                    const std::stop_token& stop) = 0;
   // The store must outlive the result.
@@ -74,5 +75,11 @@ class SegmentStore {
   virtual Result<std::shared_ptr<const StoredSegment>> open_listed(const ListedSegment& segment,
                                                                    const std::stop_token& stop) = 0;
 };
+
+// Whether upload() failed because the local segment is corrupt (Errc::corrupt) or unreadable (the file system's error,
+// unchanged). An upload reports a failure of the store without an errno, and with neither corrupt nor no_space.
+inline bool is_source_failure(const Error& upload_error) {
+  return upload_error.code == Errc::corrupt || upload_error.sys_errno != 0;
+}
 
 }  // namespace cordwood::remote_log
