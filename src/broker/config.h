@@ -59,6 +59,53 @@ struct Setting {
 // Returns the settings of a properties file in order. Fails with Errc::invalid, naming the file and the line.
 Result<std::vector<Setting>> read_settings(std::string_view text, std::string_view file_name);
 
+inline constexpr const char* kRemoteLogMetadataTopic = "__remote_log_metadata";
+
+// The settings of tiered storage (KIP-405). A field is named after its key without the leading "remote.log.".
+// Some are dynamic: remote_log_settings() in dynamic_settings.h returns the values in force.
+struct RemoteLogConfig {
+  // True with remote.log.storage.system.enable=true or with cordwood.remote.storage.
+  bool is_enabled = false;
+
+  // configs/tiering/remote_store_settings.h turns these four into the settings of a store.
+  std::string storage_url;  // cordwood.remote.storage
+  std::string storage_manager_class_name;
+  std::map<std::string, std::string> storage_properties;  // rsm.config.*, without the prefix; some are secrets
+  std::map<std::string, std::string> environment;         // the process's AWS_* variables and HOME; some are secrets
+
+  // rlmm.config.remote.log.metadata.topic.*. A cluster member has Kafka's defaults of 3 replicas and 2 in sync.
+  std::int32_t metadata_topic_num_partitions = 50;
+  std::int16_t metadata_topic_replication_factor = 1;
+  std::int32_t metadata_topic_min_isr = 1;
+  DurationMs metadata_topic_retention_ms{-1};
+  DurationMs metadata_consume_wait_ms{120'000};  // rlmm.config.remote.log.metadata.consume.wait.ms
+  ByteCount metadata_custom_metadata_max_bytes{128};
+
+  ByteCount index_file_cache_total_size_bytes{1 * GiB};
+  std::int32_t manager_copier_thread_pool_size = 10;
+  std::int32_t manager_expiration_thread_pool_size = 10;
+  std::int32_t manager_follower_thread_pool_size = 2;  // or the older remote.log.manager.thread.pool.size
+  DurationMs manager_task_interval_ms{30'000};
+  DurationMs manager_task_retry_backoff_ms{500};
+  DurationMs manager_task_retry_backoff_max_ms{30'000};
+  double manager_task_retry_jitter = 0.2;
+  std::int32_t reader_threads = 10;
+  std::int32_t reader_max_pending_tasks = 100;
+
+  std::int64_t manager_copy_max_bytes_per_second = INT64_MAX;
+  std::int32_t manager_copy_quota_window_num = 11;
+  std::int32_t manager_copy_quota_window_size_seconds = 1;
+  std::int64_t manager_fetch_max_bytes_per_second = INT64_MAX;
+  std::int32_t manager_fetch_quota_window_num = 11;
+  std::int32_t manager_fetch_quota_window_size_seconds = 1;
+
+  DurationMs fetch_max_wait_ms{500};                   // remote.fetch.max.wait.ms
+  DurationMs list_offsets_request_timeout_ms{30'000};  // remote.list.offsets.request.timeout.ms
+  bool follower_fetch_last_tiered_offset_enable = false;
+
+  bool operator==(const RemoteLogConfig&) const = default;
+};
+
 struct Config {
   NodeId node_id{1};
   std::vector<std::string> log_dirs{"./cordwood-data"};
@@ -194,6 +241,8 @@ struct Config {
   ByteCount queued_max_request_bytes{-1};
   // The environment variables with JVM options, such as JAVA_TOOL_OPTIONS, by name. `java_options` replaces KAFKA_OPTS.
   std::map<std::string, std::string> java_variables;
+
+  RemoteLogConfig remote_log;
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning

@@ -40,6 +40,9 @@ std::optional<std::int64_t> log_move_rate(const Config& config, const metadata::
 // Returns the num.replica.fetchers in force, which is at least 1.
 std::int32_t replica_fetcher_count(const Config& config, const metadata::Image& image);
 
+// Returns Config::remote_log with the dynamic values in force. It copies strings, so call it once for each image.
+RemoteLogConfig remote_log_settings(const Config& config, const metadata::Image& image);
+
 // Whether a dynamic value of this key takes effect.
 bool is_applied_dynamically(std::string_view key);
 

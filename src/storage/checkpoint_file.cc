@@ -60,13 +60,8 @@ std::optional<std::array<std::string_view, Count>> split(std::string_view line) 
 
 // The frame that all of these files share. `take_entry` gets the text of each entry and says whether it was one.
 template <class TakeEntry>
-Result<void> read_frame(io::FileSystem& fs, const io::Path& path, TakeEntry take_entry) {
-  Result<ByteVector> bytes = io::read_file(fs, path);
-  if (!bytes) {
-    if (bytes.error().code == Errc::not_found) return {};
-    return bytes.error();
-  }
-  Lines lines(as_text(*bytes));
+Result<void> read_frame(BytesView bytes, const io::Path& path, TakeEntry take_entry) {
+  Lines lines(as_text(bytes));
   std::optional<std::string_view> version = lines.next();
   if (!version) return {};
   if (parse_number<std::int32_t>(*version) != 0) {
@@ -86,11 +81,18 @@ Result<void> read_frame(io::FileSystem& fs, const io::Path& path, TakeEntry take
   return {};
 }
 
+Result<ByteVector> read_checkpoint_bytes(io::FileSystem& fs, const io::Path& path) {
+  Result<ByteVector> bytes = io::read_file(fs, path);
+  if (!bytes && bytes.error().code == Errc::not_found) return ByteVector();
+  return bytes;
+}
+
 }  // namespace
 
 Result<OffsetsByPartition> read_offset_checkpoint(io::FileSystem& fs, const io::Path& path) {
+  const ByteVector bytes = TRY(read_checkpoint_bytes(fs, path));
   OffsetsByPartition offsets;
-  TRY(read_frame(fs, path, [&](std::string_view line) {
+  TRY(read_frame(bytes, path, [&](std::string_view line) {
     auto fields = split<3>(line);
     if (!fields) return false;
     std::optional<std::int32_t> partition = parse_number<std::int32_t>((*fields)[1]);
@@ -111,8 +113,13 @@ Result<void> write_offset_checkpoint(io::FileSystem& fs, const io::Path& path, c
 }
 
 Result<std::vector<EpochEntry>> read_epoch_checkpoint(io::FileSystem& fs, const io::Path& path) {
+  const ByteVector bytes = TRY(read_checkpoint_bytes(fs, path));
+  return decode_epoch_checkpoint(bytes, path);
+}
+
+Result<std::vector<EpochEntry>> decode_epoch_checkpoint(BytesView bytes, const std::string& name) {
   std::vector<EpochEntry> entries;
-  TRY(read_frame(fs, path, [&](std::string_view line) {
+  TRY(read_frame(bytes, name, [&](std::string_view line) {
     auto fields = split<2>(line);
     if (!fields) return false;
     std::optional<std::int32_t> epoch = parse_number<std::int32_t>((*fields)[0]);

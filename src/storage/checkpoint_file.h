@@ -43,6 +43,8 @@ struct EpochEntry {
 };
 
 Result<std::vector<EpochEntry>> read_epoch_checkpoint(io::FileSystem& fs, const io::Path& path);
+// The same for the bytes of such a file. Errors call it `name`.
+Result<std::vector<EpochEntry>> decode_epoch_checkpoint(BytesView bytes, const std::string& name);
 std::string encode_epoch_checkpoint(const std::vector<EpochEntry>& entries);
 Result<void> write_epoch_checkpoint(io::FileSystem& fs, const io::Path& path, const std::vector<EpochEntry>& entries,
                                     io::Fsync fsync = io::Fsync::yes);

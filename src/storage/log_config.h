@@ -48,6 +48,30 @@ struct LogConfig {
   SettingSource retention_ms_source = SettingSource::default_value;
   SettingSource retention_bytes_source = SettingSource::default_value;
   SettingSource cleanup_policy_source = SettingSource::default_value;
+
+  // Tiered storage (KIP-405). The first field is false for a topic that ignores the setting, such as an internal one.
+  bool remote_storage_enable = false;
+  bool remote_log_copy_disable = false;
+  bool remote_log_delete_on_disable = false;
+  DurationMs local_retention_ms{kSameAsTotal};
+  ByteCount local_retention_bytes{kSameAsTotal};
+  DurationMs remote_copy_lag_ms{0};  // -1 stands for the local limit, here and below
+  ByteCount remote_copy_lag_bytes{-1};
+  SettingSource local_retention_ms_source = SettingSource::default_value;
+  SettingSource local_retention_bytes_source = SettingSource::default_value;
+
+  // A local limit with this value is that of retention.ms or retention.bytes.
+  static constexpr std::int64_t kSameAsTotal = -2;
+  DurationMs local_time_limit() const {
+    return local_retention_ms.value == kSameAsTotal ? retention_ms : local_retention_ms;
+  }
+  ByteCount local_size_limit() const {
+    return local_retention_bytes.value == kSameAsTotal ? retention_bytes : local_retention_bytes;
+  }
+  bool uploads_segments() const { return remote_storage_enable && !remote_log_copy_disable; }
+  // Whether the topic has given up its remote records (KIP-950). Settings that merely do not mention tiering have not.
+  bool is_tiering_switched_off() const { return !remote_storage_enable && remote_log_delete_on_disable; }
+
   bool operator==(const LogConfig&) const = default;
 };
 

@@ -49,6 +49,11 @@ storage::LogConfig make_log_config(const Config& config, const metadata::Image& 
 storage::LogConfig make_log_config(const Config& config, const metadata::Image& image,
                                    const metadata::ConfigValues& overrides);
 
+// Applies the rules that depend on a topic's name to the result of the second function; the first one has done that.
+// Internal topics are never tiered. __remote_log_metadata is flushed after every append, and only its own settings can
+// delete its records.
+storage::LogConfig with_internal_topic_rules(storage::LogConfig log, std::string_view topic);
+
 // True for a setting whose value is a list, on which APPEND and SUBTRACT work; false for unknown names too.
 // For released programs (compat/).
 bool is_topic_list_config(const std::string& name);

@@ -96,6 +96,8 @@ struct CheckContext {
   bool last_stop_is_known = true;
   // Set if the topic is known not to be compacted: the cleaner has left no gaps at or above this offset.
   std::optional<Offset> gapless_from = std::nullopt;
+  // The records from `log_start` up to the first segment are in remote storage, so they are not missing.
+  bool is_tiered = false;
 };
 
 // What the files of `log_dir` tell the next start about a partition of it; what cannot be read tells nothing.

@@ -25,6 +25,11 @@ void write_entry(ByteWriter& writer, const AbortedEntry& entry) {
   writer.i64(entry.last_stable_offset.value);
 }
 
+// Reads the fields after the version.
+AbortedEntry read_entry(ByteReader& reader) {
+  return {reader.i64(), {reader.i64()}, {reader.i64()}, {reader.i64()}};
+}
+
 // Reads the entries from number `first` on through `buffer`, which has the size of `into` in the file. Returns how many
 // there were.
 Result<std::size_t> read_txn_entries(const io::File& file, std::int64_t first, ReadMode mode, MutableBytesView buffer,
@@ -39,10 +44,7 @@ Result<std::size_t> read_txn_entries(const io::File& file, std::int64_t first, R
       return Error{Errc::unsupported, fmt::format("unsupported version {} in entry {} of {}", version,
                                                   static_cast<std::size_t>(first) + i, file.path())};
     }
-    into[i].producer_id = reader.i64();
-    into[i].first_offset = {reader.i64()};
-    into[i].last_offset = {reader.i64()};
-    into[i].last_stable_offset = {reader.i64()};
+    into[i] = read_entry(reader);
   }
   return count;
 }
@@ -53,6 +55,21 @@ ByteVector encode_txn_index(std::span<const AbortedEntry> entries) {
   ByteWriter writer;
   for (const AbortedEntry& entry : entries) write_entry(writer, entry);
   return to_vector(writer.view());
+}
+
+Result<std::vector<AbortedEntry>> decode_txn_index(BytesView bytes) {
+  if (bytes.size() % TxnIndex::kEntrySize != 0) {
+    return Error{Errc::corrupt, fmt::format("a transaction index of {} bytes ends inside an entry", bytes.size())};
+  }
+  std::vector<AbortedEntry> entries(bytes.size() / TxnIndex::kEntrySize);
+  ByteReader reader(bytes);
+  for (AbortedEntry& entry : entries) {
+    if (const std::int16_t version = reader.i16(); version != 0) {
+      return Error{Errc::unsupported, fmt::format("unsupported version {} in a transaction index", version)};
+    }
+    entry = read_entry(reader);
+  }
+  return entries;
 }
 
 Result<std::unique_ptr<TxnIndex>> TxnIndex::open(io::FileSystem& fs, const io::Path& path, io::OpenMode mode) {

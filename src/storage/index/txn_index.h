@@ -34,6 +34,8 @@ struct AbortedEntry {
 
 // The bytes of a file with these entries.
 ByteVector encode_txn_index(std::span<const AbortedEntry> entries);
+// The entries of such a file. Errors: corrupt if the last entry is incomplete; unsupported for another version than 0.
+Result<std::vector<AbortedEntry>> decode_txn_index(BytesView bytes);
 
 class TxnIndex {
  public:

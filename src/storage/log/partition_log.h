@@ -44,6 +44,7 @@ namespace cordwood::storage {
 class Headroom;
 class LoadGuard;
 class LogIntegrity;
+class LogTiering;
 class LookupTrace;
 class OpenFiles;
 class Segment;
@@ -254,7 +255,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   Result<void> roll();
 
   // --- offsets ---
-  Offset log_start_offset() const;
+  Offset log_start_offset() const;  // of a tiered log, it may be below the first local segment
   Offset log_end_offset() const;
   Offset high_watermark() const;
   Offset last_stable_offset() const;
@@ -279,7 +280,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   static constexpr DurationMs kComplaintInterval{3'600'000};
 
   // --- reading ---
-  // Errors: out_of_range below the log start or above the log end.
+  // Errors: out_of_range below the log start, below the first local segment, or above the log end.
   // `trace`, when there is one, is told the steps of the search.
   // With ReadLimit::last_stable it verifies, and if necessary rewrites, each transaction index before its first use.
   Result<ReadResult> read(const ReadOptions& options, LookupTrace* trace = nullptr) const;
@@ -351,6 +352,7 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   std::vector<ProducerEntry> active_producers() const;
   const RecoveryReport& recovery() const;
   LogIntegrity& integrity() const;  // internal
+  LogTiering& tiering() const;      // internal; see storage/log/tiering/log_tiering.h
 
   // Called after the log end or the recovery point moved because of a roll: LogManager flushes in the background.
   void on_roll(std::function<void(Offset new_base)> callback);

@@ -75,6 +75,7 @@ const char* to_string(RetentionHold hold) {
     case RetentionHold::behind_older: return "behind older";
     case RetentionHold::above_high_watermark: return "above high watermark";
     case RetentionHold::empty: return "empty";
+    case RetentionHold::not_uploaded: return "not uploaded";
   }
   return "";
 }
@@ -253,6 +254,10 @@ std::string describe_with(const RetentionVerdict& verdict, std::string_view dele
       return fmt::format(
           "{} is kept although the {} rule would delete it: the high watermark {} has not reached its end", what,
           to_string(verdict.rule), verdict.high_watermark);
+    case RetentionHold::not_uploaded:
+      return fmt::format("{} is kept although it exceeds {}: it is not uploaded to remote storage yet{}", what,
+                         verdict.rule == RetentionRule::size ? by_size : by_time,
+                         segment.active ? ", and must roll first" : "");
     case RetentionHold::future_timestamp:
       return fmt::format("{} is kept because it has a timestamp in the future: {}; {}{}", what, newest(verdict),
                          by_time, when);

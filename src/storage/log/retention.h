@@ -6,6 +6,8 @@
 // takes segments until the first that it does not take; nothing goes that is not wholly below the high watermark. The
 // active segment goes like the others, but for an empty one: a new one is made behind it first. Comparators are
 // Kafka's (docs/contributing/formats/partition_log.md, "retention"; seen on Kafka 4.4.0).
+//
+// A tiered log uses the same rule with its local limits. Those delete only segments that remote storage has in full.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +32,7 @@ enum class RetentionHold : std::uint8_t {
   behind_older,          // an older segment stays
   above_high_watermark,  // a rule would take it, but not all of it is committed
   empty,                 // the active segment holds nothing
+  not_uploaded,          // a local limit would delete it, but it is not known to be in remote storage
 };
 
 enum class TimestampSource : std::uint8_t { records, file };  // file: no record has a time, the .log's last change counts
@@ -56,6 +59,11 @@ struct RetentionLimits {
   SettingSource retention_ms_source = SettingSource::default_value;
   SettingSource retention_bytes_source = SettingSource::default_value;
   SettingSource cleanup_policy_source = SettingSource::default_value;
+  // The limits apply to the local copy of a tiered log, so a deletion does not move the log start.
+  bool is_local = false;
+  bool has_local_ms = false;     // retention_ms is the value of local.retention.ms
+  bool has_local_bytes = false;  // retention_bytes is the value of local.retention.bytes
+  // Returns the local limits if the log uploads its segments, and otherwise the total ones.
   static RetentionLimits of(const LogConfig& config);
 };
 
@@ -95,6 +103,9 @@ class RetentionWalk {
                 TimestampMs now)
       : limits_(limits), log_start_(log_start), high_watermark_(high_watermark), left_(log_size), now_(now) {}
 
+  // Local limits delete only segments that end at or below `end`. Without this call, they delete none.
+  void set_uploaded_end(Offset end) { uploaded_end_ = end; }
+
   // Whether the segment's largest timestamp matters to the next verdict, given all but that.
   bool needs_timestamp(const RetentionSegment& segment) const;
   RetentionVerdict judge(const RetentionSegment& segment);
@@ -109,6 +120,7 @@ class RetentionWalk {
   const Offset high_watermark_;
   ByteCount left_;  // of this segment and those behind it
   const TimestampMs now_;
+  Offset uploaded_end_{0};
   RetentionRule rule_ = RetentionRule::log_start;  // the one that takes at the moment; none once a segment stayed
   std::optional<TimestampMs> older_go_at_{TimestampMs{INT64_MIN}};  // the latest of those that stay; absent: never
 };

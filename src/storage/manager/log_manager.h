@@ -27,6 +27,7 @@ namespace cordwood::storage {
 class GroupCommit;
 class HeldLogs;
 class LogScrubber;
+struct RemotePrefix;
 
 struct LogManagerOptions {
   std::vector<io::Path> log_dirs;
@@ -171,6 +172,11 @@ class LogManager {
   // they were not flushed.
   Result<void> truncate_as_follower(const TopicPartition& partition, Offset offset);
   Result<void> restart_as_follower(const TopicPartition& partition, Offset offset);
+  // The same for LogTiering::restart_after().
+  Result<void> restart_after_remote(const TopicPartition& partition, const RemotePrefix& prefix);
+  // Makes the log start offset that `log` has at this moment durable. It must succeed before remote segments below that
+  // offset are deleted. Errors: closed if the log is no longer the open log of its partition; io, no_space.
+  Result<void> save_log_start(const PartitionLog& log);
 
   // How many segments hold descriptors and mappings. Idle ones let them go within a minute or two of background work.
   std::size_t open_segments() const;

@@ -75,7 +75,10 @@ class HeldLog {
 
   // Returns the next hole. Suspect offsets whose segments have none are removed from the health file.
   Result<std::optional<Hole>> next_hole();
+  // The first local offset. The log start of a tiered log is in checkpoints(), and may be lower.
   Result<Offset> log_start();
+  // Whether the topic is tiered, or the log starts in remote storage all the same.
+  bool is_tiered();
   Result<LogTip> tip();
   // Empty if the leader epoch file is unreadable.
   std::vector<EpochEntry> epochs();

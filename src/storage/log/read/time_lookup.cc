@@ -9,12 +9,10 @@
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
-namespace {
 
-// The first record of `batch` at or after `from` whose timestamp matches.
-template <class Matches>
 Result<std::optional<FoundRecord>> first_record(const ByteSource& log, const BatchInfo& batch, Offset from,
-                                                const record::DecompressionLimits& limits, Matches matches) {
+                                                const record::DecompressionLimits& limits,
+                                                const std::function<bool(TimestampMs)>& matches) {
   record::WorkMemory memory(limits);
   if (!memory.charge(static_cast<std::size_t>(batch.size.value))) return Error{Errc::limit, memory.shortage()->what};
   ByteVector bytes(static_cast<std::size_t>(batch.size.value));
@@ -40,6 +38,8 @@ Result<std::optional<FoundRecord>> first_record(const ByteSource& log, const Bat
   if (walked) return found;
   return walked.error().code == Errc::locked ? Error{Errc::limit, walked.error().what} : walked.error();
 }
+
+namespace {
 
 void trace_answer(LookupTrace& trace, std::optional<Offset> segment, const std::optional<FoundRecord>& found) {
   LookupStep& step = trace.add(LookupStepKind::answer, segment);

@@ -4,6 +4,7 @@
 // log's locks. Errors of both lookups: io, corrupt, limit; not_found if a file is being renamed or is gone.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -12,6 +13,11 @@
 #include "storage/log/state/log_segments.h"
 
 namespace cordwood::storage {
+
+// The first record of `batch` in `log` that is at or after `from`, and whose timestamp matches. Errors: io, corrupt, limit.
+Result<std::optional<FoundRecord>> first_record(const ByteSource& log, const BatchInfo& batch, Offset from,
+                                                const record::DecompressionLimits& limits,
+                                                const std::function<bool(TimestampMs)>& matches);
 
 class TimeLookup {
  public:
