@@ -51,6 +51,10 @@ class ByteSource {
   virtual Result<std::shared_ptr<const ByteSource>> borrow_file(ReadMode /*mode*/) const {
     return std::shared_ptr<const ByteSource>();
   }
+
+  // A source that keeps its bytes in memory returns as many as lie side by side from `position` on, so that they can be
+  // sent without a copy. They stay valid as long as the source. Any other source returns none.
+  virtual BytesView bytes_in_memory(FilePosition /*position*/) const { return {}; }
 };
 
 struct FileRange {

@@ -43,7 +43,9 @@ MemoryBudget::MemoryBudget(ByteCount total, std::string source, int brokers)
     : total_(std::max(total, kMinTotal)),
       source_(std::move(source)),
       brokers_(std::max(brokers, 1)),
-      large_work_(std::make_shared<MemoryPool>(ByteCount{total_.value / 32 * 11})) {}
+      large_work_(std::make_shared<MemoryPool>(ByteCount{total_.value / 32 * 11})),
+      remote_reads_(std::make_shared<MemoryPool>(ByteCount{total_.value / 32 * 2})),
+      remote_uploads_(std::make_shared<MemoryPool>(ByteCount{total_.value / 32})) {}
 
 std::shared_ptr<MemoryBudget> MemoryBudget::for_process(ByteCount setting, int brokers) {
   if (setting.value > 0) return std::make_shared<MemoryBudget>(setting, "cordwood.max.memory.bytes", brokers);

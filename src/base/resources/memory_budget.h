@@ -31,6 +31,9 @@ class MemoryBudget {
   // For anything that needs more than a few MiB for a short time: a large request or response, a compression window, a
   // large record or a batch that is recompressed. Nothing may hold a reservation while it waits for another one.
   const std::shared_ptr<MemoryPool>& large_work() const { return large_work_; }
+  // Only tiered storage uses these two. The first is for cached blocks and indexes, and for responses that hold them.
+  const std::shared_ptr<MemoryPool>& remote_reads() const { return remote_reads_; }
+  const std::shared_ptr<MemoryPool>& remote_uploads() const { return remote_uploads_; }
 
   // The following limits are for one broker.
   ByteCount requests() const;     // ordinary requests, while they arrive and until they have their responses
@@ -46,6 +49,8 @@ class MemoryBudget {
   std::string source_;
   int brokers_;
   std::shared_ptr<MemoryPool> large_work_;
+  std::shared_ptr<MemoryPool> remote_reads_;
+  std::shared_ptr<MemoryPool> remote_uploads_;
 };
 
 // Returns the lowest memory limit of the process's cgroup and its ancestors. Understands cgroup v1 and v2. `root` is

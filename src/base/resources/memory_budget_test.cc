@@ -70,6 +70,12 @@ TEST(MemoryBudget, LeavesTenOf32PartsForTheProgramAndItsState) {
   }
 }
 
+TEST(MemoryBudget, TieredStorageTakesThreeOfThoseTenParts) {
+  const MemoryBudget budget({384 * MiB}, "a test", 3);
+  EXPECT_EQ(budget.remote_reads()->capacity(), ByteCount{24 * MiB});
+  EXPECT_EQ(budget.remote_uploads()->capacity(), ByteCount{12 * MiB});
+}
+
 TEST(MemoryBudget, TheSettingOverridesTheLimitsOfTheProcess) {
   EXPECT_EQ(MemoryBudget::for_process({1000 * GiB})->total(), ByteCount{1000 * GiB});
   EXPECT_LT(MemoryBudget::for_process({0})->total().value, ::sysconf(_SC_PHYS_PAGES) * ::sysconf(_SC_PAGESIZE));

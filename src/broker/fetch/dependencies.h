@@ -17,6 +17,10 @@ namespace cordwood::broker {
 class IsrManager;
 class ReplicationQuota;
 
+namespace tiering {
+class RemoteReads;
+}
+
 struct FetchDependencies {
   const ServiceEnvironment& env;
   const ClusterRole& role;
@@ -26,6 +30,7 @@ struct FetchDependencies {
   FetchSessionCache& sessions;
   ClientQuotas& quotas;
   RequestWorker& worker;
+  tiering::RemoteReads* remote_reads = nullptr;  // null without tiered storage
   // Both are null unless partitions can have followers.
   IsrManager* isr_manager = nullptr;
   ReplicationQuota* leader_quota = nullptr;

@@ -13,6 +13,10 @@
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/share_state/coordinator.h"
 
+namespace cordwood::broker::tiering {
+class RemoteReads;
+}
+
 namespace cordwood::broker::share_fetch {
 
 struct Dependencies {
@@ -25,6 +29,7 @@ struct Dependencies {
   ClientQuotas& quotas;
   const PartitionLocator& locator;
   RequestWorker& worker;
+  tiering::RemoteReads* remote_reads = nullptr;  // null without tiered storage
 };
 
 }  // namespace cordwood::broker::share_fetch
