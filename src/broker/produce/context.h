@@ -17,6 +17,8 @@
 
 namespace cordwood::broker {
 
+class RemoteTier;
+
 struct ProduceContext {
   const ServiceEnvironment& env;
   const ClusterRole& role;
@@ -30,6 +32,7 @@ struct ProduceContext {
 
   AppendGatherer gatherer{env.io_pool};
   RejectedBatches rejected_batches{};
+  RemoteTier* remote_tier = nullptr;  // null unless remote storage is configured
 };
 
 }  // namespace cordwood::broker

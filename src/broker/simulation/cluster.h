@@ -26,12 +26,18 @@
 #include "broker/simulation/network.h"
 #include "broker/simulation/scheduler.h"
 
+namespace cordwood::remote_log {
+class FaultyStore;
+}
+
 namespace cordwood::broker::simulation {
 
 // Brokers have the ids 1 to N.
 inline constexpr NodeId kController{100};
 // The node on which all clients run.
 inline constexpr NodeId kClients{200};
+// What cordwood.remote.storage names in a cluster with remote storage.
+inline constexpr const char* kRemoteDirectory = "/remote";
 
 using Settings = std::vector<std::pair<std::string, std::string>>;
 
@@ -45,6 +51,8 @@ struct ClusterOptions {
   std::map<std::int32_t, Settings> node_settings;
   // Broker 1 is its own controller, and there is no other machine. `brokers` must be 1.
   bool is_single_node = false;
+  // The brokers share one store for tiered topics, which no crash affects. __remote_log_metadata has one partition.
+  bool has_remote_storage = false;
 };
 
 class SimulatedCluster {
@@ -59,6 +67,11 @@ class SimulatedCluster {
   Machine& machine(NodeId node);
   const std::vector<NodeId>& brokers() const { return brokers_; }
   bool is_single_node() const { return !machines_.contains(kController); }
+  // The store of a cluster with `has_remote_storage` (remote_log/stores/faulty_store.h). Its hook must not block;
+  // stall Thread::remote instead.
+  remote_log::FaultyStore& remote_store();
+  // The files of that store, which are in the layout of LocalTieredStorage under kRemoteDirectory.
+  io::MemFileSystem& remote_disk();
   // The loop of all clients. It is also the place for timers that inject faults.
   protocol::ClientLoop& client_loop() { return *client_loop_; }
 
@@ -73,11 +86,14 @@ class SimulatedCluster {
 
  private:
   explicit SimulatedCluster(std::uint64_t seed);
+  Result<void> open_remote_store();
   bool is_formed();
 
   Scheduler scheduler_;
   Journal journal_{scheduler_};
   SimulatedNetwork network_{scheduler_};
+  std::unique_ptr<io::MemFileSystem> remote_disk_;
+  std::shared_ptr<remote_log::FaultyStore> remote_store_;
   std::map<NodeId, std::unique_ptr<Machine>> machines_;
   std::vector<NodeId> brokers_;
   Process client_process_{scheduler_, "clients"};

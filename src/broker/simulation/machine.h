@@ -33,8 +33,8 @@ enum class Crash : std::uint8_t {
   power_cut,  // A random part of the unsynced writes is lost, and peers see only silence until the next start.
 };
 
-// The threads of a process that a test can stall.
-enum class Thread : std::uint8_t { event_loop, timers, io, background };
+// The threads of a process that a test can stall. `remote` stands for all pools that call the remote store.
+enum class Thread : std::uint8_t { event_loop, timers, io, background, remote };
 
 class Machine {
  public:

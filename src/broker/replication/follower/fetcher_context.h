@@ -16,6 +16,8 @@
 
 namespace cordwood::broker {
 
+class RemoteTier;
+
 // The references must outlive the fetchers. The functions are called on the fetchers' loops.
 struct FetcherContext {
   const Config& config;
@@ -30,6 +32,7 @@ struct FetcherContext {
   Executor& timers;                         // must stop before the fetchers are destroyed
   io::FileSystem* fs = nullptr;             // that of the logs; without it, a truncation saves nothing in damaged/
   ByteCount max_response_bytes{INT32_MAX};  // lowers replica.fetch.response.max.bytes to fit the memory budget
+  RemoteTier* remote_tier = nullptr;        // null unless remote storage is configured
 };
 
 // Shared by all fetchers of a broker. See FollowerTotals.

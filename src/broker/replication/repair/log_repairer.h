@@ -21,6 +21,8 @@
 
 namespace cordwood::broker {
 
+class RemoteTier;
+
 // The references must outlive the users.
 struct RepairContext {
   const Config& config;
@@ -30,6 +32,7 @@ struct RepairContext {
   // These two are safe for all threads.
   std::function<std::shared_ptr<const metadata::Image>()> image;
   PartitionTable::ConfigOf config_of;
+  RemoteTier* remote_tier = nullptr;  // null unless remote storage is configured
 };
 
 class LogRepairer {
