@@ -44,6 +44,8 @@ struct PartitionOnDisk {
   std::optional<Offset> recovery_point;
   std::optional<Offset> high_watermark;
   std::optional<Offset> cleaned_to;
+  // Its topic is tiered, or its files show that older records are in remote storage. See remote/tiered_log.h.
+  bool is_tiered = false;
 
   io::Path log_file(const SegmentOnDisk& segment) const;
   ByteCount size() const;  // of all segments
