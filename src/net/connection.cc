@@ -399,7 +399,7 @@ void Connection::account_for_memory() {
 
 bool Connection::holds_memory() const {
   return reader_->frames().inside_frame() || account_->input().value > 0 || account_->response().value > 0 ||
-         account_->has_large_response();
+         account_->has_large_response() || writer_.holds_source_memory();
 }
 
 ByteCount Connection::response_memory() const {
@@ -429,6 +429,7 @@ std::optional<std::string> Connection::check_progress() {
   const bool is_in_the_way = (has_request && !frames.uses_large_pools() && frames.budget().has_waiters()) ||
                              (account_->input().value > 0 && set_.memory().is_input_full()) ||
                              (account_->response().value > 0 && set_.memory().are_responses_full()) ||
+                             (verdict.is_remote_memory_wanted && writer_.holds_source_memory()) ||
                              ((has_large_request || account_->has_large_response()) && verdict.is_large_memory_wanted);
   if (!is_in_the_way) return std::nullopt;
   return fmt::format("its {} of {} bytes stalled while other connections were waiting for memory",

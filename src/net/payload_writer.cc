@@ -31,6 +31,13 @@ std::shared_ptr<const ByteSource> file_for_sendfile(const FileRange& range, cons
   return file && (*file)->native_fd() >= 0 ? std::move(*file) : nullptr;
 }
 
+// The first bytes of a range that is written from the memory of its source, or none.
+BytesView bytes_to_write_in_place(const FileRange& range) {
+  if (range.size.value < PayloadWriter::kSendFileFrom) return {};
+  const BytesView bytes = range.source->bytes_in_memory(range.position);
+  return bytes.first(std::min(bytes.size(), static_cast<std::size_t>(range.size.value)));
+}
+
 Result<void> read_whole_range(const ByteSource& source, FilePosition position, MutableBytesView into, ReadMode mode) {
   const std::size_t count =
       TRY(mode == ReadMode::cached_only ? source.read_at_if_cached(position, into) : source.read_at(position, into));
@@ -90,6 +97,13 @@ ByteCount PayloadWriter::memory_held() const {
   return {static_cast<std::int64_t>(bytes)};
 }
 
+bool PayloadWriter::holds_source_memory() const {
+  return busy_ && std::ranges::any_of(payload_.pieces, [](const protocol::Payload::Piece& piece) {
+           const auto* const range = std::get_if<FileRange>(&piece);
+           return range != nullptr && range->size.value > 0 && !range->source->bytes_in_memory(range->position).empty();
+         });
+}
+
 bool PayloadWriter::join(protocol::Payload& payload) {
   if (!error_.empty() || payload_.pieces.size() != 1 || payload.pieces.size() != 1) return false;
   auto* const first = std::get_if<ByteVector>(&payload_.pieces.front());
@@ -126,6 +140,11 @@ PayloadWriter::Progress PayloadWriter::write(Transport& transport, ByteCount at_
         if (moved.status == Moved::Status::end) {
           return fail(fmt::format("cannot send the response: a file ended {} bytes early", range->size));
         }
+      } else if (BytesView bytes = range != nullptr ? bytes_to_write_in_place(*range) : BytesView(); !bytes.empty()) {
+        bytes = bytes.first(std::min(bytes.size(), static_cast<std::size_t>(allowed.value)));
+        moved = transport.write(std::span(&bytes, 1), More::no);
+        bytes_sent_ += moved.count;
+        advance(moved.count);
       } else {
         const Result<Joined> joined = join_pieces(transport, mode);
         if (!joined) return fail(joined.error().message());
@@ -191,7 +210,9 @@ Result<PayloadWriter::Joined> PayloadWriter::join_pieces(const Transport& transp
       if (count > 0) std::memcpy(room.data(), bytes->data() + skip, count);
       size += count;
     } else if (const auto& range = std::get<FileRange>(payload_.pieces[i]); range.size.value > 0) {
-      if (size > 0 && file_for_sendfile(range, transport, mode)) return Joined{into.first(size), More::yes};
+      if (size > 0 && (file_for_sendfile(range, transport, mode) || !bytes_to_write_in_place(range).empty())) {
+        return Joined{into.first(size), More::yes};
+      }
       const std::size_t count = std::min(static_cast<std::size_t>(range.size.value), room.size());
       const Result<void> read = read_start_of(range, room.first(count), transport, mode);
       if (!read && is_would_wait(read.error())) break;

@@ -5,6 +5,8 @@
 // length, the memory pieces, and the ranges that are small or cannot go by sendfile, as under TLS. Reading a small range
 // costs less than sending it separately, and full TLS records cost less than short ones.
 //
+// A range of that size whose source keeps it in memory, as one from remote storage does, is written from there.
+//
 // A range holds no descriptor while the socket is full. If its file has been closed meanwhile, it counts as cold.
 //
 // Known limit: without TLS, bytes that have left the page cache since the handler checked them are read from the disk on
@@ -56,6 +58,8 @@ class PayloadWriter {
   // Of the response that is being sent: its size on the wire, and the memory that it takes.
   ByteCount response_size() const { return {load_be<std::int32_t>(length_, 0)}; }
   ByteCount memory_held() const;
+  // Whether it has ranges left whose sources keep them in memory. memory_held() does not count those.
+  bool holds_source_memory() const;
 
   std::uint64_t bytes_sent() const { return bytes_sent_; }  // of all answers
   const std::string& error() const { return error_; }

@@ -13,6 +13,8 @@
 #include "broker/fetch/response.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/request_meter.h"
+#include "broker/tiering/reads/remote_fetch.h"
+#include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::broker {
 namespace {
@@ -37,10 +39,13 @@ Watched watched(const storage::PartitionLog& log) {
 //
 //   1. first_pass: reads all partitions within the limits of the response. If that is enough, it responds.
 //   2. waiting: reads again each partition that changes, until there is enough or max_wait_ms have passed.
-//   3. last_pass: reads all partitions within the limits once more, and responds.
+//   3. collecting: with remote partitions, waits briefly for those of their reads that are still running.
+//   4. last_pass: reads all partitions within the limits once more, and responds.
 //
 // A read that may wait for the disk goes to the I/O pool, and the phase continues at the same partition when the result
 // arrives. As in Kafka, max_wait_ms does not limit the wait for a disk. Only the waiters run outside the event loop.
+// A remote read holds up no phase. Its partition has no records until the read has ended, which ends the waiting, and
+// remote.fetch.max.wait.ms then takes the place of max_wait_ms.
 class DelayedFetch final : public DelayedOperation {
  public:
   DelayedFetch(const FetchDependencies& deps, FetchMemory& pools, Exchange exchange, FetchPlan plan, FetchParams params,
@@ -62,7 +67,7 @@ class DelayedFetch final : public DelayedOperation {
   DelayedFetch& operator=(const DelayedFetch&) = delete;
 
  private:
-  enum class Phase { first_pass, waiting, last_pass };
+  enum class Phase { first_pass, waiting, collecting, last_pass };
 
   struct Waiter {
     std::shared_ptr<Partition> partition;  // null for a resumed partition that has not been read yet
@@ -83,12 +88,22 @@ class DelayedFetch final : public DelayedOperation {
     const MeteredWork work(exchange_.meter());
     if (phase_ == Phase::first_pass) {
       if (!continue_pass()) return false;
-      if (params_.max_wait_ms <= 0 || (plan_.partitions.empty() && !plan_.has_idle) || is_enough()) return true;
+      if (!awaits_remote_read()) {
+        if (params_.max_wait_ms <= 0 || (plan_.partitions.empty() && !plan_.has_idle) || is_enough()) return true;
+      } else if (is_enough()) {
+        phase_ = Phase::collecting;
+      }
+    }
+    if (phase_ == Phase::first_pass) {
       if (!reserve_for_waiting()) return true;
       begin_waiting();
     }
     if (phase_ == Phase::waiting) {
-      if (!is_overdue_ && !watch_resumed() && !read_changed()) return false;
+      if (!is_overdue_ && !(remote_ && remote_->has_news()) && !watch_resumed() && !read_changed()) return false;
+      phase_ = Phase::collecting;
+    }
+    if (phase_ == Phase::collecting) {
+      if (remote_ && !is_overdue_ && wait_for_other_remote_reads()) return false;
       begin_pass(Phase::last_pass);
     }
     return continue_pass();
@@ -110,6 +125,7 @@ class DelayedFetch final : public DelayedOperation {
       begin_pass(Phase::last_pass);
       continue_pass();
     }
+    if (remote_) remote_->finish();
     respond_to_fetch(deps_, exchange_, params_, plan_, readings_);
   }
 
@@ -148,6 +164,11 @@ class DelayedFetch final : public DelayedOperation {
     const auto options = prepare_fetch_read(deps_, exchange_, params_.reader, asked, budget, reading);
     if (!options) return true;
     const auto finish = [&](Result<storage::ReadResult> result) {
+      if (!result && result.error().code == Errc::out_of_range &&
+          reading.partition->log()->tiering().is_only_remote(options->from)) [[unlikely]] {
+        read_remotely(asked, *options, reading);
+        return true;
+      }
       finish_fetch_read(asked, options->limit, std::move(result), reading);
       // Had the leadership ended before the read, the follower could get records of another leader.
       // And a log that was deleted during the read is no storage error.
@@ -174,6 +195,38 @@ class DelayedFetch final : public DelayedOperation {
     if (may_use_pool_ && read_on_pool(reading, *options)) return false;
     // The broker is shutting down.
     return finish(offsets_only(log));
+  }
+
+  void read_remotely(const FetchPartition& asked, const storage::ReadOptions& options, FetchReading& reading) {
+    reading.is_remote = true;
+    reading.result = offsets_only(*reading.partition->log());
+    if (params_.reader.is_follower() || params_.reader.is_repairing) {
+      reading.error = ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE;
+      return;
+    }
+    if (deps_.remote_reads == nullptr) {
+      reading.error = ErrorCode::REPLICA_NOT_AVAILABLE;
+      return;
+    }
+    const ByteCount max_bytes{params_.max_bytes};
+    if (!remote_) remote_ = std::make_unique<tiering::RemoteFetch>(*deps_.remote_reads, max_bytes, waker());
+    tiering::RemoteRecords records =
+        remote_->read(reading.partition, options, std::min(max_bytes, ByteCount{asked.max_bytes}));
+    reading.error = records.error;
+    reading.result.range = std::move(records.result.range);
+    reading.result.aborted = std::move(records.result.aborted);
+    reading.in_closed_segment = records.result.in_older_segment;
+  }
+
+  bool awaits_remote_read() const { return remote_ && remote_->is_waiting(); }
+
+  // Returns false if the response should leave without them.
+  bool wait_for_other_remote_reads() {
+    using Partitions = tiering::RemoteFetch::Partitions;
+    const bool has_local = plan_.has_idle || !std::ranges::all_of(readings_, &FetchReading::is_remote);
+    const auto until = remote_->worth_waiting_until(has_local ? Partitions::some_local : Partitions::all_remote);
+    if (until) set_deadline(*until);
+    return until.has_value();
   }
 
   // Returns false if the pool has stopped.
@@ -225,7 +278,8 @@ class DelayedFetch final : public DelayedOperation {
     phase_ = Phase::waiting;
     waiters_.resize(count());
     for (std::size_t i = 0; i < count(); ++i) watch_since_read(i);
-    set_deadline(deps_.env.clock.monotonic() + to_ns(DurationMs{params_.max_wait_ms}));
+    set_deadline(awaits_remote_read() ? remote_->deadline()
+                                      : deps_.env.clock.monotonic() + to_ns(DurationMs{params_.max_wait_ms}));
   }
 
   // Takes in the partitions of the session that are no longer idle. Returns whether that makes the response due.
@@ -250,7 +304,9 @@ class DelayedFetch final : public DelayedOperation {
     const PartitionChanges interest{.log_end = is_follower,
                                     .high_watermark = !is_follower || asked.high_watermark != kNoFollowerHighWatermark};
     const auto report = [this, i] { note_change(i); };
-    waiters_[i] = {partition, partition->add_waiter(interest, BoundFunction::weak(weak_from_this(), report))};
+    // New records mean nothing to a reader of the remote tier.
+    waiters_[i] = {partition, partition->add_waiter(readings_[i].is_remote ? PartitionChanges() : interest,
+                                                    BoundFunction::weak(weak_from_this(), report))};
     // The waiter does not report a change that came before it.
     if (check_fetch_role(*partition, params_.reader, asked) != ErrorCode::NONE ||
         watched(*partition->log()) != watched(readings_[i].result)) {
@@ -299,7 +355,7 @@ class DelayedFetch final : public DelayedOperation {
     const FetchReader& reader = params_.reader;
     // DeleteRecords waits until the follower has heard of the new start.
     if (reader.is_follower() && log.log_start_offset() > readings_[i].result.log_start_offset) return true;
-    if (params_.min_bytes > 1 || readings_[i].is_throttled) return false;
+    if (params_.min_bytes > 1 || readings_[i].is_throttled || readings_[i].is_remote) return false;
     const Offset visible_end = reader.is_follower()    ? log.log_end_offset()
                                : reader.read_committed ? log.last_stable_offset()
                                                        : log.high_watermark();
@@ -332,7 +388,8 @@ class DelayedFetch final : public DelayedOperation {
   bool is_overdue_ = false;
   bool may_use_pool_ = true;
   bool is_reading_disk_ = false;
-  std::unique_ptr<DiskRead> disk_read_;  // for partition next_, until read() takes it
+  std::unique_ptr<DiskRead> disk_read_;           // for partition next_, until read() takes it
+  std::unique_ptr<tiering::RemoteFetch> remote_;  // null until a partition turns out to be remote
 
   // For the waiting phase. Partitions are given by their index in the plan.
   Reused<std::vector<Waiter>> waiters_;  // parallel to plan_.partitions

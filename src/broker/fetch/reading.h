@@ -46,7 +46,8 @@ struct FetchReading {
   protocol::ErrorCode error = protocol::ErrorCode::NONE;
   // Null when there is no such partition here.
   std::shared_ptr<Partition> partition;
-  // The offsets count when there is no error; the range has bytes only when there is no divergence either.
+  // The offsets count without an error, and with OFFSET_MOVED_TO_TIERED_STORAGE. The range has bytes only when there is
+  // neither an error nor a divergence.
   storage::ReadResult result;
   std::optional<storage::EpochEndOffset> divergence;
   // Where reading must end for this reader: high watermark, last stable offset or log end.
@@ -55,6 +56,7 @@ struct FetchReading {
   bool in_closed_segment = false;
   bool is_throttled = false;                // the replication quota withholds the records
   bool has_newer_high_watermark = false;    // than the one that a follower has named (KIP-1166)
+  bool is_remote = false;                   // the offset lies below the local start
   std::optional<NodeId> preferred_replica;  // the consumer is sent there, and gets no records
 
   std::int64_t bytes() const { return result.range.size.value; }

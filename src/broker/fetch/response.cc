@@ -122,6 +122,10 @@ class FetchResponseBuilder {
   void fill_error(const FetchKey& key, const FetchReading& reading, FetchResponse::Partition& into) {
     into.error_code = reading.error;
     into.high_watermark = -1;
+    if (reading.error == ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE) {
+      into.high_watermark = reading.result.high_watermark.value;
+      into.log_start_offset = reading.result.log_start_offset.value;
+    }
     if (reading.error == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION || reading.error == ErrorCode::UNKNOWN_TOPIC_ID ||
         reading.error == ErrorCode::TOPIC_AUTHORIZATION_FAILED) {
       into.aborted_transactions.emplace();

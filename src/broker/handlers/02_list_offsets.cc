@@ -1,4 +1,4 @@
-// ListOffsets (key 2), versions 1-11: v2 isolation level, v4 leader epochs, v7 -3, v8 -4, v9 -5, v11 -6.
+// ListOffsets (key 2), versions 1-11: v2 isolation level, v4 leader epochs, v7 -3, v8 -4, v9 -5, v10 timeout, v11 -6.
 //
 // A timestamp >= 0 asks for the first record at or after it; negative ones have meanings of their own. A search result
 // that this reader may not see yet is answered as "none". After DeleteRecords -3 may still name an offset below the log

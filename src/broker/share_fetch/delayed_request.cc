@@ -3,15 +3,19 @@
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
+#include <memory>
+#include <optional>
 #include <utility>
 
 #include "base/io_pool.h"
+#include "broker/fetch/reading.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/request_meter.h"
 #include "broker/security/quotas/client_quotas.h"
 #include "broker/share_fetch/dependencies.h"
 #include "broker/share_fetch/manager.h"
 #include "broker/share_fetch/session_cache.h"
+#include "broker/tiering/reads/remote_fetch.h"
 
 namespace cordwood::broker::share_fetch {
 namespace {
@@ -21,6 +25,8 @@ using protocol::ErrorCode;
 // The size of a ShareFetch response without records: by itself, and for each partition with one acquired range.
 constexpr std::int64_t kShareResponseBytes = 18;
 constexpr std::int64_t kSharePartitionResponseBytes = 60;
+// A remote read cannot grow step by step, as a local one does.
+constexpr ByteCount kMinRemoteSliceBytes{1 * MiB};
 
 // Counts the topics of a list that is ascending by key.
 class TopicTally {
@@ -91,8 +97,11 @@ class DelayedShareRequest final : public DelayedOperation {
     if (unconfirmed_.load() != 0 || is_reading_disk_) return false;
     const MeteredWork work(exchange_.meter());
     if (request_.session ? try_fetch() : is_overdue_) return true;
-    if (!std::exchange(has_deadline_, true) && !is_overdue_) {
-      set_deadline(deps_.env.clock.monotonic() + to_ns(request_.max_wait));
+    if (remote_deadline_) {
+      set_deadline(*remote_deadline_);
+    } else if (!is_overdue_ && (!deadline_ || remote_)) {
+      if (!deadline_) deadline_ = deps_.env.clock.monotonic() + to_ns(request_.max_wait);
+      set_deadline(*deadline_);
     }
     return false;
   }
@@ -101,6 +110,8 @@ class DelayedShareRequest final : public DelayedOperation {
     request_.fetch.unwatch();
     request_.fetch.survey();
     is_in_attempt_ = true;
+    remote_partitions_ = 0;
+    remote_deadline_.reset();
   }
 
   // Returns whether the response is due.
@@ -109,9 +120,13 @@ class DelayedShareRequest final : public DelayedOperation {
     if (!fetch.has_open_partitions()) return true;
     if (!is_in_attempt_) begin_attempt();
     // As in Fetch, max_wait does not limit the wait for a disk. The pool rejects a read only during a shutdown.
-    if (std::optional<RecordFetch::DiskRead> read = fetch.read()) return !read_on_pool(std::move(*read));
+    while (std::optional<RecordFetch::DiskRead> read = fetch.read()) {
+      if (!read->is_remote) return !read_on_pool(std::move(*read));
+      read_remotely(*read);
+    }
     is_in_attempt_ = false;
-    if (is_overdue_ || fetch.is_enough()) {
+    if (remote_) remote_deadline_ = end_of_remote_wait();
+    if (!remote_deadline_ && (is_overdue_ || fetch.is_enough())) {
       const Session::Standing standing = request_.session->standing(request_.epoch);
       if (standing == Session::Standing::overtaken) request_.error = ErrorCode::INVALID_SHARE_SESSION_EPOCH;
       if (standing != Session::Standing::current) return true;
@@ -121,6 +136,41 @@ class DelayedShareRequest final : public DelayedOperation {
     }
     fetch.watch(waker());
     return false;
+  }
+
+  // The partition has no records in this attempt unless its read has ended. That wakes the request for another attempt.
+  void read_remotely(const RecordFetch::DiskRead& read) {
+    RecordFetch& fetch = request_.fetch;
+    if (deps_.remote_reads == nullptr) return fetch.fail_read(ErrorCode::REPLICA_NOT_AVAILABLE);
+    if (!remote_) remote_ = std::make_unique<tiering::RemoteFetch>(*deps_.remote_reads, fetch.max_bytes(), waker());
+    ++remote_partitions_;
+    const SliceOptions& wanted = read.options;
+    const storage::ReadOptions options{
+        .from = wanted.position.offset,
+        .max_bytes = wanted.max_bytes,
+        .at_least_one_batch = wanted.at_least_one_batch,
+        .limit = wanted.is_read_committed ? storage::ReadLimit::last_stable : storage::ReadLimit::high_watermark};
+    const ByteCount expected = std::max(kMinRemoteSliceBytes, wanted.expected_bytes + wanted.expected_bytes);
+    tiering::RemoteRecords records = remote_->read(read.partition, options, std::min(expected, wanted.max_bytes));
+    if (records.error != ErrorCode::NONE) return fetch.fail_read(records.error);
+    storage::ReadResult result = offsets_only(*read.partition->log());
+    result.range = std::move(records.result.range);
+    result.aborted = std::move(records.result.aborted);
+    result.in_older_segment = true;
+    fetch.finish_read(slice_remote_batches(result, wanted));
+  }
+
+  // As in Fetch, remote.fetch.max.wait.ms takes the place of max_wait while a remote read runs.
+  std::optional<MonotonicNs> end_of_remote_wait() {
+    using Partitions = tiering::RemoteFetch::Partitions;
+    if (!remote_->is_waiting()) return std::nullopt;
+    if (request_.fetch.is_enough()) {
+      const bool has_local = remote_partitions_ < request_.fetch.open_partitions();
+      return remote_->worth_waiting_until(has_local ? Partitions::some_local : Partitions::all_remote);
+    }
+    if (deps_.env.clock.monotonic() < remote_->deadline()) return remote_->deadline();
+    is_overdue_ = true;
+    return std::nullopt;
   }
 
   // Returns false if the pool has stopped.
@@ -138,6 +188,8 @@ class DelayedShareRequest final : public DelayedOperation {
         if (!exchange_.pending()) return;  // the request has ended during the read
         request_.fetch.finish_read(std::move(*slice));
         is_reading_disk_ = false;
+        // A remote read that has ended meanwhile needs another attempt.
+        if (remote_ && remote_->has_news()) wake();
         check();
       }));
     };
@@ -174,6 +226,7 @@ class DelayedShareRequest final : public DelayedOperation {
     if (completion == Completion::disconnected) return exchange_.close("disconnected");
     if (unconfirmed_.load() != 0) return exchange_.close("the broker is shutting down");
     if (request_.error == ErrorCode::NONE) charge_quota({});
+    if (remote_) remote_->finish();
     count_in_metrics();
     respond_(exchange_, request_);
   }
@@ -208,10 +261,14 @@ class DelayedShareRequest final : public DelayedOperation {
   // The acknowledgements that the share coordinator has yet to store. Their statuses may be read once it is 0.
   std::atomic<std::size_t> unconfirmed_ = 0;
   bool is_overdue_;
-  bool has_deadline_ = false;
+  std::optional<MonotonicNs> deadline_;
   bool is_in_attempt_ = false;  // between the survey and the last read
   bool is_reading_disk_ = false;
   bool is_charged_ = false;
+  std::unique_ptr<tiering::RemoteFetch> remote_;  // null until a partition turns out to be remote
+  // Of the latest attempt.
+  std::size_t remote_partitions_ = 0;
+  std::optional<MonotonicNs> remote_deadline_;  // set if it waits for a remote read
 };
 
 }  // namespace

@@ -88,6 +88,14 @@ Result<bool> scan_slice_headers(const storage::ReadResult& read, const ByteSourc
   return next(slice.batches.back().last_offset) >= visible_end;
 }
 
+void complete_slice(const storage::ReadResult& read, const SliceOptions& options, LogSlice& slice) {
+  slice.available = std::min(slice.available, options.max_bytes);
+  slice.is_in_closed_segment = read.in_older_segment;
+  for (const storage::AbortedTransaction& aborted : read.aborted) {
+    slice.aborted.push_back({aborted.producer_id, aborted.first_offset});
+  }
+}
+
 }  // namespace
 
 FileRange LogSlice::cut(Offset first, Offset last) const {
@@ -122,11 +130,16 @@ Result<LogSlice> read_slice(const storage::PartitionLog& log, const SliceOptions
   if (slice.available < min_bytes) {
     slice.available = TRY(read_log_range(log, options, {min_bytes.value + kMinBytesProbeSlack}, mode)).range.size;
   }
-  slice.available = std::min(slice.available, options.max_bytes);
-  slice.is_in_closed_segment = read.in_older_segment;
-  for (const storage::AbortedTransaction& aborted : read.aborted) {
-    slice.aborted.push_back({aborted.producer_id, aborted.first_offset});
-  }
+  complete_slice(read, options, slice);
+  return slice;
+}
+
+Result<LogSlice> slice_remote_batches(const storage::ReadResult& read, const SliceOptions& options) {
+  LogSlice slice;
+  if (read.range.size.value == 0) return slice;
+  TRY(scan_slice_headers(read, *read.range.source, options, slice));
+  slice.available = read.range.size;
+  complete_slice(read, options, slice);
   return slice;
 }
 

@@ -14,7 +14,8 @@
 
 namespace cordwood::storage {
 class PartitionLog;
-}
+struct ReadResult;
+}  // namespace cordwood::storage
 
 namespace cordwood::broker::share_fetch {
 
@@ -45,5 +46,8 @@ struct LogSlice {
 // With ReadMode::cached_only it fails with would_wait() instead of waiting for the disk. The slice is in the page cache
 // afterwards. It ends before a corrupt batch. Errors: those of PartitionLog::read(); corrupt if the first batch is.
 Result<LogSlice> read_slice(const storage::PartitionLog& log, const SliceOptions& options, ReadMode mode);
+
+// The same for batches from remote storage, which are in memory. `read` needs the offsets of the log too.
+Result<LogSlice> slice_remote_batches(const storage::ReadResult& read, const SliceOptions& options);
 
 }  // namespace cordwood::broker::share_fetch

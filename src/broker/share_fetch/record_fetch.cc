@@ -5,6 +5,7 @@
 
 #include "broker/replication/partition.h"
 #include "broker/storage_errors.h"
+#include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::broker::share_fetch {
 namespace {
@@ -114,6 +115,9 @@ std::optional<RecordFetch::DiskRead> RecordFetch::read() {
     Result<LogSlice> slice = read_slice(*target.open->partition->log(), options, ReadMode::cached_only);
     // A disk error is repeated on the I/O pool, which may take the directory offline.
     if (!slice && slice.error().code != Errc::out_of_range) return DiskRead{target.open->partition, options};
+    if (!slice && target.open->partition->log()->tiering().is_only_remote(options.position.offset)) {
+      return DiskRead{target.open->partition, options, true};
+    }
     finish_read(std::move(slice));
   }
   return std::nullopt;
@@ -138,6 +142,13 @@ void RecordFetch::finish_read(Result<LogSlice> slice) {
   attempt_.is_due |= slice->is_in_closed_segment;
   attempt_.certain_records += new_records_in(*slice, *target.position);
   target.slice = std::move(*slice);
+}
+
+void RecordFetch::fail_read(ErrorCode error) {
+  if (error == ErrorCode::OFFSET_OUT_OF_RANGE) return finish_read(Error{Errc::out_of_range, {}});
+  FetchTarget& target = *order_[attempt_.next++];
+  attempt_.is_due = true;
+  if (target.open->is_current()) target.error = error;
 }
 
 bool RecordFetch::is_enough() const {

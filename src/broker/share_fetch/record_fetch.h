@@ -69,6 +69,7 @@ class RecordFetch {
 
   std::span<FetchTarget> targets() { return {targets_.data(), targets_.size()}; }
   bool has_open_partitions() const { return !order_.empty(); }
+  std::size_t open_partitions() const { return order_.size(); }
 
   // Notes that the request stores acknowledgements for this partition before its first attempt.
   void note_write(const PartitionKey& key);
@@ -76,14 +77,18 @@ class RecordFetch {
   // Begins an attempt: notes where each share partition can be read.
   void survey();
 
-  // Reads from the page cache until the request's limits are reached. If that would wait for the disk, it returns the
-  // read to do elsewhere. Pass its result to finish_read() and call read() again.
+  // Reads from the page cache until the request's limits are reached. If that would wait for the disk or needs remote
+  // storage, it returns the read to do elsewhere. Pass its result to finish_read() and call read() again.
   struct DiskRead {
     std::shared_ptr<Partition> partition;
     SliceOptions options;
+    bool is_remote = false;  // the position lies below the local start
   };
   std::optional<DiskRead> read();
   void finish_read(Result<LogSlice> slice);
+  // Use it in place of finish_read() if a remote read has failed.
+  void fail_read(protocol::ErrorCode error);
+  ByteCount max_bytes() const { return limits_.max_bytes; }
 
   // Whether min_bytes is reached, or the response is due for another reason.
   bool is_enough() const;

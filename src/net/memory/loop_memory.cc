@@ -23,6 +23,7 @@ void MemoryAccount::set(ByteCount input, ByteCount response) {
 MemoryAccount::Verdict MemoryAccount::observe(MonotonicNs now, std::int64_t transferred, ByteCount frame_size) {
   Sample sample{now, transferred};
   for (const std::shared_ptr<MemoryPool>& pool : loop_.limits().large_requests) sample.rejections += pool->rejections();
+  if (const auto& pool = loop_.limits().remote_reads) sample.remote_rejections = pool->rejections();
   if (!since_) since_ = sample;
   const DurationNs elapsed = now - since_->time;
   if (elapsed < to_ns(kObservationTime)) return {};
@@ -33,7 +34,9 @@ MemoryAccount::Verdict MemoryAccount::observe(MonotonicNs now, std::int64_t tran
     since_ = sample;
     return {};
   }
-  return {.is_stalled = true, .is_large_memory_wanted = sample.rejections != since_->rejections};
+  return {.is_stalled = true,
+          .is_large_memory_wanted = sample.rejections != since_->rejections,
+          .is_remote_memory_wanted = sample.remote_rejections != since_->remote_rejections};
 }
 
 }  // namespace cordwood::net

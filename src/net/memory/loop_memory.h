@@ -61,7 +61,8 @@ class MemoryAccount {
 
   struct Verdict {
     bool is_stalled = false;
-    bool is_large_memory_wanted = false;  // a large pool has rejected someone while the client was stalled
+    bool is_large_memory_wanted = false;   // a large pool has rejected someone while the client was stalled
+    bool is_remote_memory_wanted = false;  // the pool for remote reads has
   };
   // Call it regularly while the connection waits for its client. `transferred` counts all bytes that the client has
   // sent or received, and `frame_size` is that of the frame in transit.
@@ -73,6 +74,7 @@ class MemoryAccount {
     MonotonicNs time;
     std::int64_t transferred = 0;
     std::uint64_t rejections = 0;
+    std::uint64_t remote_rejections = 0;
   };
 
   LoopMemory& loop_;

@@ -18,6 +18,7 @@ MemoryLimits memory_limits(const MemoryBudget& budget, ByteCount request_memory,
   limits.largest_request = {limits.large_work->capacity().value / 4 * 3};
   const ByteCount wanted = std::max(request_memory - limits.ordinary_requests, request_max_bytes);
   limits.large_requests = {std::make_shared<MemoryPool>(std::min(wanted, limits.largest_request)), limits.large_work};
+  limits.remote_reads = budget.remote_reads();
   return limits;
 }
 

@@ -19,7 +19,8 @@ struct MemoryLimits {
   ByteCount largest_request = kUnlimited;    // a larger one would never get its memory
   // A large request reserves its memory in each of these. If there are none, it is an ordinary one.
   std::vector<std::shared_ptr<MemoryPool>> large_requests;
-  std::shared_ptr<MemoryPool> large_work;  // for responses above the limit of a loop; may be null
+  std::shared_ptr<MemoryPool> large_work;    // for responses above the limit of a loop; may be null
+  std::shared_ptr<MemoryPool> remote_reads;  // holds the records of responses from remote storage; may be null
 
   // For each loop.
   ByteCount input = kUnlimited;      // bytes that were read without being admitted by the ByteBudget

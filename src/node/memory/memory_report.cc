@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <array>
 #include <cstdint>
+#include <vector>
 
 #include "base/metrics/text_writer.h"
 #include "base/resources/memory_budget.h"
@@ -27,12 +27,18 @@ std::string memory_metrics_text(broker::Broker& broker, const net::Server& serve
   };
   const net::Server::MemoryUse network = server.memory_use();
   const MemoryPool& large_work = *broker.memory().large_work();
-  const std::array shares{
+  std::vector shares{
       Share{"requests", network.requests, network.request_limit},
       Share{"responses", network.responses, network.response_limit},
       Share{"sessions", broker.fetch_sessions().bytes(), broker.fetch_sessions().max_bytes()},
       Share{"large_work", large_work.used(), large_work.capacity()},
   };
+  if (broker.config().remote_log.is_enabled) {
+    const MemoryPool& reads = *broker.memory().remote_reads();
+    const MemoryPool& uploads = *broker.memory().remote_uploads();
+    shares.push_back({"remote_reads", reads.used(), reads.capacity()});
+    shares.push_back({"remote_uploads", uploads.used(), uploads.capacity()});
+  }
   metrics::TextWriter text;
   text.family("cordwood_memory_budget_bytes", "gauge", "The memory budget of the process, in bytes.");
   text.sample("", broker.memory().total().value);

@@ -4,8 +4,8 @@
 // A missing, short, swapped or corrupt object, or a wrong index, therefore gives an error and never skips records.
 // Corrupt bytes are not kept, so a repaired object is read again.
 //
-// Calls block. They fail like those of the SegmentStore and the SegmentChain, with Errc::corrupt, or with Errc::limit
-// if earlier results still hold all the memory. Thread safety: safe for all threads.
+// Calls block. They fail like those of the SegmentStore and the SegmentChain, or with Errc::corrupt. read() fails with
+// Errc::limit if earlier results still hold all the memory. Thread safety: safe for all threads.
 #pragma once
 
 #include <cstdint>

@@ -10,6 +10,7 @@
 #include "record/record.h"
 #include "record/walk.h"
 #include "storage/log/partition_log.h"
+#include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::broker::share_fetch {
 namespace {
@@ -32,6 +33,7 @@ class DeadLetterBatchBuilder {
   DeadLetterBatch build() && {
     if (options_.originals != nullptr) copy_originals(*options_.originals);
     while (!is_done_) add(std::nullopt, std::nullopt);
+    if (builder_.empty()) return {};
     const std::int64_t count = builder_.count();
     return {builder_.build(), count};
   }
@@ -39,25 +41,32 @@ class DeadLetterBatchBuilder {
  private:
   // Stops early if the log cannot be read.
   void copy_originals(const storage::PartitionLog& log) {
-    ByteVector bytes;
+    if (options_.remote_originals != nullptr && !copy_range(*options_.remote_originals)) return;
     while (!is_done_) {
       add_without_original_below(log.log_start_offset());
       if (is_done_) return;
-      const Offset from = offset_;
-      const auto read = log.read({.from = from, .max_bytes = kOriginalsReadBytes, .at_least_one_batch = true});
-      if (!read || read->range.size.value == 0) return;
-      bytes.resize(static_cast<std::size_t>(read->range.size.value));
-      const auto size = read->range.source->read_at(read->range.position, bytes);
-      if (!size) return;
-      for (BytesView rest = BytesView(bytes).first(*size); !is_done_ && rest.size() >= record::kMagicPrefix;) {
-        const auto entry = record::check_entry(rest);
-        if (!entry) break;
-        const auto entry_size = static_cast<std::size_t>(entry->size.value);
-        if (entry->last_offset >= offset_) copy_from(*entry, rest.first(entry_size));
-        rest = rest.subspan(entry_size);
-      }
-      if (offset_ == from) return;
+      const auto read = log.read({.from = offset_, .max_bytes = kOriginalsReadBytes, .at_least_one_batch = true});
+      // The next batch starts with a remote read.
+      is_done_ = !read && log.tiering().is_only_remote(offset_);
+      if (!read || !copy_range(read->range)) return;
     }
+  }
+
+  // Returns whether that has added a letter.
+  bool copy_range(const FileRange& range) {
+    if (range.size.value == 0) return false;
+    ByteVector bytes(static_cast<std::size_t>(range.size.value));
+    const auto size = range.source->read_at(range.position, bytes);
+    if (!size) return false;
+    const Offset from = offset_;
+    for (BytesView rest = BytesView(bytes).first(*size); !is_done_ && rest.size() >= record::kMagicPrefix;) {
+      const auto entry = record::check_entry(rest);
+      if (!entry) break;
+      const auto entry_size = static_cast<std::size_t>(entry->size.value);
+      if (entry->last_offset >= offset_) copy_from(*entry, rest.first(entry_size));
+      rest = rest.subspan(entry_size);
+    }
+    return offset_ != from;
   }
 
   void copy_from(const record::EntryInfo& entry, BytesView bytes) {

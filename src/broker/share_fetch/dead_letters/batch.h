@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/file_range.h"
 #include "broker/share_fetch/partition/types.h"
 
 namespace cordwood::storage {
@@ -23,11 +24,14 @@ struct DeadLetterBatchOptions {
   const storage::PartitionLog* originals = nullptr;  // set to copy keys and values
   ByteCount max_message_bytes;                       // of the dead-letter topic
   TimestampMs now;
+  // The batches from the first offset on, if that is only in remote storage. An empty range means that they cannot be
+  // read.
+  const FileRange* remote_originals = nullptr;
 };
 
 struct DeadLetterBatch {
   ByteVector bytes;
-  std::int64_t count = 0;  // of records; at least one
+  std::int64_t count = 0;  // of records; none if the first one needs `remote_originals`
 };
 
 // Builds one batch from the first offsets of `letters`, which must not be empty. With `originals`, it waits for the

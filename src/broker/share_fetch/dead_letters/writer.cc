@@ -10,6 +10,8 @@
 #include "broker/share_fetch/dead_letters/producer.h"
 #include "broker/share_fetch/dead_letters/topic.h"
 #include "broker/share_fetch/dependencies.h"
+#include "broker/tiering/reads/kept_reads.h"
+#include "broker/tiering/reads/remote_reads.h"
 
 namespace cordwood::broker::share_fetch {
 namespace {
@@ -17,6 +19,7 @@ namespace {
 constexpr int kMaxDeadLetterAttempts = 5;
 constexpr DurationMs kFirstDeadLetterBackoff{1'000};  // it doubles with each attempt
 constexpr DurationMs kDeadLetterErrorLogInterval{1'000};
+constexpr ByteCount kRemoteOriginalsBytes{256 * KiB};
 
 std::string describe_dead_letter_error(const Status& status) {
   const std::string_view name = protocol::name_of(status.error);
@@ -46,6 +49,8 @@ struct DeadLetterWriter::Queue : std::enable_shared_from_this<Queue> {
   std::int64_t batch_count = 0;  // of the records in the batch being sent
   int failed_attempts = 0;
   bool has_created_topic = false;
+  std::optional<FileRange> remote_originals;  // for the next batch
+  int failed_reads = 0;
 };
 
 DeadLetterWriter::DeadLetterWriter(const Dependencies& deps)
@@ -123,6 +128,7 @@ void DeadLetterWriter::send_batch(Queue& queue, const Status& /*unused*/) {
     if (!take_letters(queue)) return;
   }
   const std::deque<DeadLetters>& letters = queue.current.letters;
+  const std::optional<FileRange> remote_originals = std::exchange(queue.remote_originals, std::nullopt);
   const auto target =
       find_dead_letter_target(deps_.env.config, *deps_.env.image(), queue.key.group, queue.key.partition);
   if (!target) return give_up(queue, count_dead_letters(letters), target.error().what);
@@ -140,10 +146,35 @@ void DeadLetterWriter::send_batch(Queue& queue, const Status& /*unused*/) {
        .originals = target->copies_records ? source.log().get() : nullptr,
        .max_message_bytes =
            configs::make_log_config(deps_.env.config, *deps_.env.image(), target->name.topic).max_message_bytes,
-       .now = deps_.env.clock.now()});
+       .now = deps_.env.clock.now(),
+       .remote_originals = remote_originals ? &*remote_originals : nullptr});
+  if (batch.count == 0) return read_remote_originals(queue);
   queue.batch_count = batch.count;
   produce_requests_.add(0);
   producer_->produce(*target, std::move(batch.bytes), resume(queue, &DeadLetterWriter::on_batch_sent));
+}
+
+void DeadLetterWriter::read_remote_originals(Queue& queue) {
+  const auto next_step = resume(queue, &DeadLetterWriter::on_originals_read);
+  auto done = [weak_queue = queue.weak_from_this(), next_step](tiering::RemoteRecords records) {
+    if (const auto live = weak_queue.lock()) live->remote_originals = std::move(records.result.range);
+    next_step({records.error, {}});
+  };
+  const storage::ReadOptions options{.from = queue.current.letters.front().first_offset,
+                                     .max_bytes = kRemoteOriginalsBytes};
+  if (deps_.remote_reads == nullptr || !deps_.remote_reads->read_once(queue.current.source, options, done)) done({});
+}
+
+// After the last attempt, the letters are written without their originals.
+void DeadLetterWriter::on_originals_read(Queue& queue, const Status& status) {
+  const bool is_deleted = status.error == protocol::ErrorCode::OFFSET_OUT_OF_RANGE;
+  if (queue.remote_originals->size.value > 0 || is_deleted || ++queue.failed_reads >= kMaxDeadLetterAttempts) {
+    if (is_deleted) queue.remote_originals.reset();
+    queue.failed_reads = 0;
+    return send_batch(queue);
+  }
+  queue.remote_originals.reset();
+  send_batch_after_backoff(queue, queue.failed_reads);
 }
 
 void DeadLetterWriter::on_topic_created(Queue& queue, const Status& status) {
@@ -169,7 +200,11 @@ void DeadLetterWriter::retry(Queue& queue, const std::string& reason) {
   if (++queue.failed_attempts >= kMaxDeadLetterAttempts) {
     return give_up(queue, count_dead_letters(queue.current.letters), reason);
   }
-  const DurationMs backoff{kFirstDeadLetterBackoff.value << (queue.failed_attempts - 1)};
+  send_batch_after_backoff(queue, queue.failed_attempts);
+}
+
+void DeadLetterWriter::send_batch_after_backoff(Queue& queue, int failures) {
+  const DurationMs backoff{kFirstDeadLetterBackoff.value << (failures - 1)};
   deps_.env.timers.schedule(deps_.env.clock.monotonic() + to_ns(backoff),
                             [next_step = resume(queue, &DeadLetterWriter::send_batch)] { next_step({}); });
 }

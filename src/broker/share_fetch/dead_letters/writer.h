@@ -52,10 +52,13 @@ class DeadLetterWriter : public std::enable_shared_from_this<DeadLetterWriter> {
   std::function<void(const Status&)> resume(Queue& queue, Step step);
 
   void send_batch(Queue& queue, const Status& unused = {});
+  void read_remote_originals(Queue& queue);
+  void on_originals_read(Queue& queue, const Status& status);
   void on_topic_created(Queue& queue, const Status& status);
   void on_batch_sent(Queue& queue, const Status& status);
   bool take_letters(Queue& queue) EXCLUDES(mu_);
   void retry(Queue& queue, const std::string& reason);
+  void send_batch_after_backoff(Queue& queue, int failures);
   void give_up(Queue& queue, std::int64_t count, const std::string& reason);
 
   const Dependencies& deps_;

@@ -1,6 +1,7 @@
 #include "broker/share_fetch/partition/factory.h"
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "broker/share_fetch/dependencies.h"
 #include "broker/share_state/coordinator.h"
 #include "broker/storage_errors.h"
+#include "broker/tiering/reads/remote_reads.h"
 
 namespace cordwood::broker::share_fetch {
 namespace {
@@ -53,10 +55,23 @@ class StartOffsetFinder {
   void search(TimestampMs target, const SharePartition::OffsetFound& found) const {
     const storage::PartitionLog& log = *partition_->log();
     const auto record = log.find_by_timestamp(target);
-    if (!record) deps_->failures.report(log, record.error());
+    if (!record) {
+      deps_->failures.report(log, record.error());
+      return conclude(target, {error_code_of(record.error().code)}, found);
+    }
+    if (!tiering::has_remote_only_records(log)) return conclude(target, {.record = *record}, found);
+    if (deps_->remote_reads == nullptr) return conclude(target, {protocol::ErrorCode::REPLICA_NOT_AVAILABLE}, found);
+    deps_->remote_reads->complete_search(
+        partition_, target, *record, partition_,
+        [*this, target, found](const tiering::SearchOutcome& outcome) { conclude(target, outcome, found); });
+  }
+
+  void conclude(TimestampMs target, const tiering::SearchOutcome& outcome,
+                const SharePartition::OffsetFound& found) const {
     if (const Status status = check_leader(); !status.is_ok()) return found(status, {});
-    if (!record) return found({error_code_of(record.error().code), {}}, {});
-    if (*record && (*record)->offset < log.high_watermark()) return found({}, (*record)->offset);
+    if (outcome.error != protocol::ErrorCode::NONE) return found({outcome.error, {}}, {});
+    const std::optional<storage::FoundRecord>& record = outcome.record;
+    if (record && record->offset < partition_->log()->high_watermark()) return found({}, record->offset);
     if (const Status status = check_high_watermark(); !status.is_ok()) return found(status, {});
     found({protocol::ErrorCode::OFFSET_NOT_AVAILABLE,
            fmt::format("Offset for timestamp {} not found for topic partition: {}:{}", target,

@@ -9,8 +9,6 @@
 #include <optional>
 
 #include "base/executor.h"
-#include "base/result.h"
-#include "base/threads/bound_function.h"
 #include "base/types.h"
 #include "broker/common/service_environment.h"
 #include "broker/tiering/catalog_source.h"
@@ -28,6 +26,19 @@ class Partition;
 }
 
 namespace cordwood::broker::tiering {
+
+class RemoteRead;
+struct RemoteReadKey;
+struct RemoteRecords;
+
+struct SearchOutcome {
+  protocol::ErrorCode error = protocol::ErrorCode::NONE;
+  std::optional<storage::FoundRecord> record;
+};
+using SearchDone = std::function<void(const SearchOutcome&)>;
+
+// Whether the log starts before its local segments.
+bool has_remote_only_records(const storage::PartitionLog& log);
 
 class RemoteReads {
  public:
@@ -47,9 +58,33 @@ class RemoteReads {
   // The remote segments of this broker's replica, as its leader epochs are at this moment.
   remote_log::SegmentChain chain_of(const Partition& partition) const;
 
+  // Completes a lookup by time, or without a `target` that of the largest timestamp. Search the local segments first,
+  // and pass their result: a segment that retention deletes in between is then found remotely. `done` runs before this
+  // returns if the store is not needed, and otherwise on a reader thread, unless `owner` has expired by then.
+  void complete_search(const std::shared_ptr<Partition>& partition, std::optional<TimestampMs> target,
+                       const std::optional<storage::FoundRecord>& local, std::weak_ptr<const void> owner,
+                       const SearchDone& done);
+  DurationMs list_offsets_timeout() const;
+
+  // A read for the broker itself, which the quota does not defer. `done` runs on a reader thread. Returns false, and
+  // drops `done`, if the queue is full or the pool has stopped.
+  bool read_once(const std::shared_ptr<Partition>& partition, const storage::ReadOptions& options,
+                 std::function<void(RemoteRecords)> done);
+
  private:
+  // Requests read through a RemoteFetch.
+  friend class RemoteFetch;
+
+  // Joins a read that is running or kept, or starts one. Returns null if the quota or a full queue defers it.
+  std::shared_ptr<RemoteRead> start_read(const std::shared_ptr<Partition>& partition, const RemoteReadKey& key,
+                                         ByteCount max_bytes);
+  void release(const RemoteRead& read);
+  void count_expired_fetch();
+  const Clock& clock() const;
+  DurationMs fetch_max_wait() const;
+
   struct Parts;
-  std::unique_ptr<Parts> parts_;
+  std::shared_ptr<Parts> parts_;
 };
 
 }  // namespace cordwood::broker::tiering
