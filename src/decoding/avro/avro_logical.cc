@@ -5,8 +5,8 @@
 #include <bit>
 #include <string>
 
+#include "base/text/iso_time.h"
 #include "decoding/format.h"
-#include "decoding/values/iso_time.h"
 
 namespace cordwood::decoding {
 namespace {

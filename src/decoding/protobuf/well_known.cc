@@ -8,7 +8,7 @@
 #include <string_view>
 #include <utility>
 
-#include "decoding/values/iso_time.h"
+#include "base/text/iso_time.h"
 
 namespace cordwood::decoding::protobuf {
 namespace {

@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/text/iso_time.h"
 #include "decoding/settings.h"
-#include "decoding/values/iso_time.h"
 
 namespace cordwood::decoding {
 

@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-namespace cordwood::decoding {
+namespace cordwood {
 
 inline constexpr std::int64_t kSecondsPerDay = 86'400;
 
@@ -42,4 +42,4 @@ struct ParsedTime {
 // are dropped. Returns nothing for any other text and for a field that is out of range.
 std::optional<ParsedTime> parse_iso_time(std::string_view text);
 
-}  // namespace cordwood::decoding
+}  // namespace cordwood

@@ -1,11 +1,11 @@
-#include "decoding/values/iso_time.h"
+#include "base/text/iso_time.h"
 
 #include <fmt/format.h>
 
 #include <chrono>
 #include <cstdlib>
 
-namespace cordwood::decoding {
+namespace cordwood {
 namespace {
 
 constexpr std::int64_t kNanosPerSecond = 1'000'000'000;
@@ -140,4 +140,4 @@ std::optional<ParsedTime> parse_iso_time(std::string_view text) {
   return parsed;
 }
 
-}  // namespace cordwood::decoding
+}  // namespace cordwood
