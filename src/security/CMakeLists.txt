@@ -1,5 +1,5 @@
 # Beast is slow to compile, so a change to a neighbouring file should not compile it again.
-set_source_files_properties(http/http_reply.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+set_source_files_properties(http/response_parser.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 cordwood_library(security DEPS cordwood_base cordwood_io cordwood_protocol)
 cordwood_find_openssl(Crypto SSL)
 # cjose verifies and signs JWTs, with Jansson for JSON and OpenSSL for cryptography.

@@ -19,6 +19,7 @@ struct HttpReply {
 // ignored. Fails with Errc::corrupt if the response is malformed or incomplete.
 Result<HttpReply> parse_http_reply(std::string_view bytes);
 
+// For released programs (compat/).
 // Whether `bytes` holds a whole response that does not depend on the end of the connection.
 bool is_complete_http_reply(std::string_view bytes);
 

@@ -3,11 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <chrono>
 #include <utility>
 
-#include "base/mutex.h"
 #include "base/text/text_encoding.h"
+#include "base/threads/stoppable_wait.h"
 #include "io/file_system.h"
 #include "security/http/proxy_selector.h"
 #include "security/http/redirect.h"
@@ -48,13 +47,6 @@ Settings provider_tls_settings(const Settings& java_options, const OAuthOptions&
   replace("ssl.enabled.protocols", "-Dhttps.protocols");
   replace("ssl.cipher.suites", "-Dhttps.cipherSuites");
   return tls;
-}
-
-// The caller is blocked anyway, but must not delay a shutdown.
-void wait_unless_stopped(DurationMs duration, const std::stop_token& stop) {
-  Mutex mu;
-  const MutexLock lock(mu);
-  ConditionVariable().wait_for(mu, stop, std::chrono::milliseconds(duration.value), [] { return false; });
 }
 
 }  // namespace

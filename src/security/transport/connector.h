@@ -24,7 +24,7 @@
 
 namespace cordwood::net {
 
-// Only a caller that sends no secret and trusts no response may skip the check of the server's certificate.
+// The check may be skipped only if a setting demands it, or if the caller sends no secret and trusts no response.
 enum class CertificateCheck : bool { skip, verify };
 
 struct ClientTls {
