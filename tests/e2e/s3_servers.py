@@ -239,6 +239,7 @@ class Proxy:
                connection, "cut" ends it in the middle of the response, and "corrupt" changes a byte in the body of a
                PUT or of the response to a GET.
     requests   The method and the target of every request so far.
+    heads      The request line and the headers of each of them, as bytes.
     hanging    How many requests are being held.
     """
 
@@ -248,6 +249,7 @@ class Proxy:
         self.latency = 0
         self.fault = None
         self.requests = []
+        self.heads = []
         self._held = []
         self._server_port = server.port
         self._listener = socket.create_server(("127.0.0.1", 0), backlog=256)
@@ -308,6 +310,7 @@ class Proxy:
         head = client.read_through(b"\r\n\r\n")
         method, target = head.decode("latin-1").split(" ")[:2]
         self.requests.append((method, target))
+        self.heads.append(head)
         fault = self._await_fault(method, target)
         if fault == "reset" or self._is_closed:
             client.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
@@ -315,6 +318,9 @@ class Proxy:
         if self.latency:
             time.sleep(self.latency)
         size = _content_length(head) or 0
+        head, expects = re.subn(rb"(?im)^expect: *100-continue\r\n", b"", head)
+        if expects:
+            client.socket.sendall(b"HTTP/1.1 100 Continue\r\n\r\n")
         if fault == "throttle":
             client.read(size)
             status = f"HTTP/1.1 503 Slow Down\r\nContent-Length: {len(self.SLOW_DOWN)}\r\n\r\n"

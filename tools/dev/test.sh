@@ -79,9 +79,15 @@ test_packages() {
 test_long_part() {
   case $1 in
     tsan-units) need_dev_build; need_unit_tests; need_clang; build_preset tsan threads_test; run_part "$1" tsan 0 ;;
-    tsan) prepare_dev_tree; need_clang; build_preset tsan cordwood; run_part "$1" tsan 0 ;;
+    tsan) prepare_dev_tree; need_clang; want_minio; build_preset tsan cordwood; run_part "$1" tsan 0 ;;
     asan-faults) need_dev_build; need_unit_tests; need_clang; build_test_programs "$1" asan+ubsan; run_part "$1" asan+ubsan 0 ;;
-    asan-*) prepare_dev_tree; need_clang; want_browser; build_preset asan+ubsan cordwood drivers; run_part "$1" asan+ubsan 1 ;;
+    asan-*)
+      prepare_dev_tree; need_clang; want_browser
+      [ "$1" != asan-clients ] || want_minio
+      build_preset asan+ubsan cordwood drivers
+      run_part "$1" asan+ubsan 1
+      ;;
+    tiered) prepare_dev_tree; want_browser; want_minio; run_part "$1" dev 1 ;;
     release | soak) prepare_release_tree; run_part "$1" release 0 ;;
     # Most of the simulated code is not optimized in build/dev.
     simulation)
@@ -148,6 +154,7 @@ verb_test() {
 
 verb_scenario() {
   prepare_dev_tree
+  use_installed_minio
   tests/with_clients.sh -m pytest "$@"
 }
 

@@ -92,6 +92,27 @@ want_browser() {
   export CHROMIUM
 }
 
+use_installed_minio() { [ ! -e "$tools/minio/.complete" ] || export PATH=$PATH:$tools/minio/bin; }
+
+# Puts `minio` on the path if it is there already, or if micromamba can install conda-forge's into build/tools/minio.
+# Debian has no package. Without it, the tests that need a real S3 server are skipped.
+want_minio() {
+  use_installed_minio
+  ! command -v minio >/dev/null || return 0
+  if ! command -v micromamba >/dev/null; then
+    say "neither minio nor micromamba is on the path, so the tests on MinIO will be skipped"
+    return 0
+  fi
+  rm -rf "$tools/minio"
+  if step "installing MinIO from conda-forge into build/tools/minio" \
+    micromamba create -q -y -p "$tools/minio" --override-channels -c conda-forge minio-server; then
+    touch "$tools/minio/.complete"
+    use_installed_minio
+  else
+    say "MinIO could not be installed, so its tests will be skipped"
+  fi
+}
+
 # Apache Kafka 4.4.0, the oracle: build/tools/kafka-libs. CORDWOOD_KAFKA_LIBS names another folder with its jars.
 need_kafka() {
   need_command javac default-jdk-headless
@@ -124,7 +145,7 @@ need_class_archive() {
     say "the class archive could not be created; the tests will run without it"
 }
 
-# pytest, the Python linters and the Python Kafka clients, in build/tools/venv.
+# pytest, the Python linters, the Python Kafka clients and moto, in build/tools/venv.
 need_python_packages() {
   python3 -c 'import ensurepip, venv' 2>/dev/null || need_packages python3-venv
   export CORDWOOD_VENV=$tools/venv
