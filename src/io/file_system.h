@@ -77,6 +77,9 @@ class File : public ByteSource {
   virtual Result<std::size_t> read_without_caching(FilePosition position, MutableBytesView into) const {
     return read_at(position, into);
   }
+  // Makes reads and writes bypass the page cache (O_DIRECT), or use it again. Returns false if the file cannot do that.
+  // Use it through io/direct/direct_io.h, on a file that no other thread uses.
+  virtual bool set_direct_io(bool /*is_on*/) { return false; }
 
   // Hints of the writer, for speed (docs/contributing/decisions/0014-write-hints.md). They change neither content nor length,
   // promise nothing and cannot fail.

@@ -128,6 +128,11 @@ Result<std::size_t> PosixFile::read_without_caching(FilePosition position, Mutab
   return read;
 }
 
+bool PosixFile::set_direct_io(bool is_on) {
+  const int flags = ::fcntl(fd_.get(), F_GETFL);
+  return flags >= 0 && ::fcntl(fd_.get(), F_SETFL, is_on ? flags | O_DIRECT : flags & ~O_DIRECT) == 0;
+}
+
 // Reading is the only way to load a range that waits for it, reports errors and works on every file system.
 Result<void> PosixFile::prefetch(FilePosition position, ByteCount size) const {
   if (is_cached(position, size)) return {};

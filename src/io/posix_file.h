@@ -45,6 +45,7 @@ class PosixFile final : public File {
   bool is_cached(FilePosition position, ByteCount size) const override;
   Result<std::size_t> read_at_if_cached(FilePosition position, MutableBytesView into) const override;
   Result<std::size_t> read_without_caching(FilePosition position, MutableBytesView into) const override;
+  bool set_direct_io(bool is_on) override;
   Result<void> prefetch(FilePosition position, ByteCount size) const override;
   Result<void> write_at(FilePosition position, BytesView bytes) override;
   Result<void> write_at(FilePosition position, std::span<const BytesView> pieces) override;

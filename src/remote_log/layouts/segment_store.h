@@ -34,7 +34,7 @@ class StoredSegment {
   virtual ByteCount chunk_size() const = 0;
   // Fills all of `into` with the original bytes from `position` on, with one request. The range must be within size().
   virtual Result<void> read_log(FilePosition position, MutableBytesView into, const std::stop_token& stop) const = 0;
-  // Only the transaction index can be absent. It is an error if the catalog says that the segment has one.
+  // Only the transaction index can be absent. It is an error if the manifest, or else the catalog, promises one.
   virtual Result<std::optional<ByteVector>> read_companion(Companion which, const std::stop_token& stop) const = 0;
 };
 

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "io/file_system.h"
 #include "remote_log/layouts/segment_store.h"
@@ -49,6 +50,9 @@ struct AivenSettings {
   CustomMetadataFields custom_metadata;
   bool operator==(const AivenSettings&) const = default;
 };
+
+// The URL of the objects with this prefix.
+std::string prefixed_location(const std::string& store_location, std::string_view key_prefix);
 
 // Reads the key files, and does not call the store. Errors: invalid for a key file that cannot be used.
 Result<std::unique_ptr<SegmentStore>> open_aiven_layout(const AivenSettings& settings,
