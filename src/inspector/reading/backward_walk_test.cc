@@ -15,7 +15,7 @@ class SparseReader final : public PartitionReader {
   SparseReader(std::vector<std::int64_t> offsets, std::size_t batch_bytes)
       : PartitionReader({}, {}), offsets_(std::move(offsets)), bytes_(batch_bytes) {}
 
-  std::optional<NodeId> remote_broker() const override { return std::nullopt; }
+  std::optional<NodeId> serving_broker() const override { return std::nullopt; }
   Result<Offset> first_offset_since(TimestampMs /*time*/) override { return Offset{0}; }
   Result<BatchWalk> read(Offset from, Offset end, const BatchVisitor& visit) override {
     ++reads;

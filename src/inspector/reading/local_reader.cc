@@ -18,7 +18,7 @@ class LocalReader final : public PartitionReader {
         extent_(std::move(extent)),
         source_(source) {}
 
-  std::optional<NodeId> remote_broker() const override { return std::nullopt; }
+  std::optional<NodeId> serving_broker() const override { return std::nullopt; }
 
   Result<BatchWalk> read(Offset from, Offset end, const BatchVisitor& visit) override {
     // Without a log, the end is where the readable batches end. Walking on reveals whether corruption follows them.

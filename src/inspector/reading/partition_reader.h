@@ -70,7 +70,7 @@ class PartitionReader {
   // As of the time when the reader was opened.
   const LogBounds& bounds() const { return bounds_; }
   // The broker that serves the records; absent for local files.
-  virtual std::optional<NodeId> remote_broker() const = 0;
+  virtual std::optional<NodeId> serving_broker() const = 0;
   // Why this replica may lack records that the partition has; empty if there is no such doubt.
   const std::string& doubt() const { return doubt_; }
   void set_doubt(std::string doubt) { doubt_ = std::move(doubt); }

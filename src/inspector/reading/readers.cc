@@ -9,7 +9,7 @@
 #include "inspector/reading/broker_requests.h"
 #include "inspector/reading/leader_offsets.h"
 #include "inspector/reading/local_reader.h"
-#include "inspector/reading/remote_reader.h"
+#include "inspector/reading/leader_reader.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -30,7 +30,7 @@ Result<void> read_at_leader(Source& source, const TopicPartition& partition, con
   BrokerRequests& requests = *source.broker_requests();
   const Result<LogBounds> bounds = bounds_at_leaders(requests, placement, {&partition, 1}, clock).front();
   if (!bounds) return bounds.error();
-  const auto reader = TRY(open_remote_reader(requests, placement, partition, *bounds));
+  const auto reader = TRY(open_leader_reader(requests, placement, partition, *bounds));
   return use(*reader);
 }
 
@@ -114,7 +114,7 @@ Result<std::unique_ptr<PartitionReader>> open_reader(Source& source, const Topic
       return open_replica_reader(source, partition);
     }
   }
-  return open_remote_reader(*source.broker_requests(), source.placement(), partition, bounds);
+  return open_leader_reader(*source.broker_requests(), source.placement(), partition, bounds);
 }
 
 }  // namespace cordwood::inspector

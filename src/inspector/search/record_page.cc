@@ -72,7 +72,7 @@ Result<api::RecordPage> view_records(PartitionReader& reader, const api::Records
   api::RecordPage page;
   page.log_start = bounds.log_start.value;
   page.log_end = bounds.log_end.value;
-  if (const auto broker = reader.remote_broker()) page.read_from = broker->value;
+  if (const auto broker = reader.serving_broker()) page.read_from = broker->value;
   if (std::min(asked.value, query.before.value_or(INT64_MAX)) < bounds.log_start.value) {
     page.says = fmt::format("Records below the log start offset ({}) have been deleted.", bounds.log_start);
   }

@@ -17,7 +17,7 @@ class BrokerRequests;
 
 // Sends no request. `bounds` are the leader's, and `requests` must outlive the reader. For the errors of this function
 // and of the reader, see leader_offsets.h.
-Result<std::unique_ptr<PartitionReader>> open_remote_reader(BrokerRequests& requests, const Placement& placement,
+Result<std::unique_ptr<PartitionReader>> open_leader_reader(BrokerRequests& requests, const Placement& placement,
                                                             const TopicPartition& partition, const LogBounds& bounds);
 
 }  // namespace cordwood::inspector

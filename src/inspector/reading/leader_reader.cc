@@ -1,4 +1,4 @@
-#include "inspector/reading/remote_reader.h"
+#include "inspector/reading/leader_reader.h"
 
 #include <fmt/format.h>
 
@@ -63,12 +63,12 @@ void set_fetched_outcomes(std::vector<protocol::FetchResponse::AbortedTransactio
   }
 }
 
-class RemoteReader final : public PartitionReader {
+class LeaderReader final : public PartitionReader {
  public:
-  RemoteReader(PartitionAt at, const LogBounds& bounds, BrokerRequests& requests, PartitionLeader leader)
+  LeaderReader(PartitionAt at, const LogBounds& bounds, BrokerRequests& requests, PartitionLeader leader)
       : PartitionReader(std::move(at), bounds), requests_(requests), leader_(leader) {}
 
-  std::optional<NodeId> remote_broker() const override { return leader_.broker; }
+  std::optional<NodeId> serving_broker() const override { return leader_.broker; }
 
   Result<BatchWalk> read(Offset from, Offset end, const BatchVisitor& visit) override {
     if (from >= end) return BatchWalk{.next = end};
@@ -201,7 +201,7 @@ class RemoteReader final : public PartitionReader {
 
 }  // namespace
 
-Result<std::unique_ptr<PartitionReader>> open_remote_reader(BrokerRequests& requests, const Placement& placement,
+Result<std::unique_ptr<PartitionReader>> open_leader_reader(BrokerRequests& requests, const Placement& placement,
                                                             const TopicPartition& partition, const LogBounds& bounds) {
   const PartitionLeader leader = TRY(find_partition_leader(placement, partition));
   const auto topic = placement.image->topic(partition.topic);
@@ -210,7 +210,7 @@ Result<std::unique_ptr<PartitionReader>> open_remote_reader(BrokerRequests& requ
   at.topic_id = topic->id;
   at.topic_partitions = static_cast<std::int32_t>(topic->partitions.size());
   at.is_live = true;
-  return std::unique_ptr<PartitionReader>(std::make_unique<RemoteReader>(std::move(at), bounds, requests, leader));
+  return std::unique_ptr<PartitionReader>(std::make_unique<LeaderReader>(std::move(at), bounds, requests, leader));
 }
 
 }  // namespace cordwood::inspector
