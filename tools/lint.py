@@ -51,6 +51,7 @@ EXTRA = {
     # The inspector is a service behind the node's HTTP port. It does not see the Node or its Kafka listeners.
     ("inspector", "net/http/body_source.h"),
     ("inspector", "net/http/http_server.h"),
+    ("inspector", "net/http/slow_call.h"),
     ("inspector", "node/http/client_route.h"),
     ("inspector", "node/cluster/cluster_control.h"),
     ("inspector", "node/http_endpoint.h"),

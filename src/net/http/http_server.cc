@@ -34,6 +34,7 @@
 #include "base/mutex.h"
 #include "net/http/body_source.h"
 #include "net/http/http_stream.h"
+#include "net/http/slow_call.h"
 #include "security/transport/address.h"
 
 namespace cordwood::net {
@@ -114,12 +115,27 @@ class WorkerPool {
     MutexLock lock(mu_);
     if (stopped_) return;
     jobs_.push_back(std::move(job));
-    if (threads_.size() < wanted_ && idle_ < jobs_.size()) {
-      threads_.emplace_back([this] { run(); });
-      ::pthread_setname_np(threads_.back().native_handle(), "insp-answers");
-    }
-    changed_.notify_one();
+    wake_worker();
   }
+
+  // The pool that runs the calling thread, or null.
+  static WorkerPool*& of_this_thread() {
+    thread_local WorkerPool* pool = nullptr;
+    return pool;
+  }
+  // See SlowCall. Returns false if too many workers are in one.
+  bool begin_slow_call() {
+    MutexLock lock(mu_);
+    if (slow_calls_ == SlowCall::kMaxPerServer) return false;
+    ++slow_calls_;
+    if (!stopped_) wake_worker();
+    return true;
+  }
+  void end_slow_call() {
+    MutexLock lock(mu_);
+    --slow_calls_;
+  }
+
   // What has begun is finished; the rest never runs.
   void stop() {
     std::vector<std::thread> threads;
@@ -139,18 +155,29 @@ class WorkerPool {
   }
 
  private:
+  void wake_worker() REQUIRES(mu_) {
+    if (threads_.size() < wanted_ + slow_calls_ && idle_ < jobs_.size()) {
+      threads_.emplace_back([this] { run(); });
+      ::pthread_setname_np(threads_.back().native_handle(), "insp-answers");
+    }
+    changed_.notify_one();
+  }
+
   void run() {
-    while (true) {
+    of_this_thread() = this;
+    for (bool has_run_job = false;; has_run_job = true) {
       std::function<void()> job;
       {
         MutexLock lock(mu_);
+        if (has_run_job) --running_;
         ++idle_;
         changed_.wait(mu_, [&] {
           mu_.assert_held();
-          return stopped_ || !jobs_.empty();
+          return stopped_ || (!jobs_.empty() && running_ < wanted_ + slow_calls_);
         });
         --idle_;
         if (stopped_) return;
+        ++running_;
         job = std::move(jobs_.front());
         jobs_.pop_front();
       }
@@ -164,6 +191,8 @@ class WorkerPool {
   std::deque<std::function<void()>> jobs_ GUARDED_BY(mu_);
   std::vector<std::thread> threads_ GUARDED_BY(mu_);
   std::size_t idle_ GUARDED_BY(mu_) = 0;
+  std::size_t running_ GUARDED_BY(mu_) = 0;     // jobs
+  std::size_t slow_calls_ GUARDED_BY(mu_) = 0;  // the running jobs that are in a SlowCall
   bool stopped_ GUARDED_BY(mu_) = false;
 };
 
@@ -733,5 +762,12 @@ const std::string& HttpServer::host() const { return impl_->host; }
 std::uint16_t HttpServer::port() const { return impl_->port; }
 bool HttpServer::uses_tls() const { return impl_->options.tls != nullptr; }
 bool HttpServer::is_loopback() const { return impl_->loopback; }
+
+SlowCall::SlowCall()
+    : is_admitted_(WorkerPool::of_this_thread() == nullptr || WorkerPool::of_this_thread()->begin_slow_call()) {}
+
+SlowCall::~SlowCall() {
+  if (is_admitted_ && WorkerPool::of_this_thread() != nullptr) WorkerPool::of_this_thread()->end_slow_call();
+}
 
 }  // namespace cordwood::net

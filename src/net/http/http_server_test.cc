@@ -10,11 +10,13 @@
 
 #include <array>
 #include <atomic>
+#include <deque>
 #include <optional>
 #include <string>
 #include <thread>
 
 #include "net/http/body_source.h"
+#include "net/http/slow_call.h"
 #include "net/tls/tls_testing.h"
 
 namespace cordwood::net::http_server_test {
@@ -52,6 +54,13 @@ class EchoService final : public HttpService {
       answer.stream = std::make_shared<Pieces>(request.target == "/endless");
       return answer;
     }
+    if (request.target == "/slow") {
+      const SlowCall call;
+      if (!call.is_admitted()) return {.status = 409};
+      ++waiting;
+      waiting.notify_all();
+      released.wait(false);
+    }
     if (request.target == "/large") {
       answer.body = std::string(100'000, 'x');
       return answer;
@@ -69,6 +78,8 @@ class EchoService final : public HttpService {
   void all_streams_ended() override { ended = true; }
   std::atomic<int> answered{0};
   std::atomic<bool> ended{false};
+  std::atomic<std::size_t> waiting{0};
+  std::atomic<bool> released{false};
 };
 
 class Client {
@@ -358,6 +369,22 @@ TEST(HttpAddress, IsHostAndPort) {
   for (const char* bad : {"", "localhost", "a:b", "a:70000", "a:-1", "::1:9192", "a b:1", "user@host:1", "host:"}) {
     EXPECT_FALSE(HttpAddress::parse(bad).has_value()) << bad;
   }
+}
+
+TEST_F(HttpServerTest, SlowCallsLeaveWorkersForOtherRequests) {
+  start();
+  const std::string slow = "GET /slow HTTP/1.0\r\n\r\n";
+  std::deque<Client> clients;
+  for (std::size_t count = 0; count < SlowCall::kMaxPerServer; ++count) {
+    clients.emplace_back(server_->port()).send(slow);
+    service_.waiting.wait(count);
+  }
+  EXPECT_THAT(ask("GET /a HTTP/1.0\r\n\r\n"), HasSubstr(" 200 "));
+  EXPECT_THAT(ask(slow), HasSubstr(" 409 "));
+  service_.released = true;
+  service_.released.notify_all();
+  for (Client& client : clients) EXPECT_THAT(client.read_all(), HasSubstr(" 200 "));
+  EXPECT_THAT(ask(slow), HasSubstr(" 200 "));
 }
 
 }  // namespace
