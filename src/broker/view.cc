@@ -42,6 +42,7 @@ CoordinatorStatus status_of_shards(const coordinator::ShardTable& shards) {
 }  // namespace
 
 const Config& View::config() const { return broker_.config(); }
+tiering::RemoteLogManager* View::remote_logs() const { return broker_.remote_logs(); }
 std::shared_ptr<const metadata::Image> View::image() const { return broker_.image(); }
 const ClusterRole& View::role() const { return broker_.cluster_role(); }
 const std::string& View::cluster_id() const { return broker_.metadata_source().cluster_id(); }

@@ -48,6 +48,9 @@ namespace share_state {
 struct Key;
 struct PartitionState;
 }
+namespace tiering {
+class RemoteLogManager;
+}
 
 struct GroupCount {
   GroupType type = GroupType::classic;
@@ -132,6 +135,8 @@ class View {
   // Internal: these two types are not installed. A single node has no repairs.
   RepairStatus repair_status() const;
   storage::ScrubStatus scrub_status() const;
+  // Internal. Null unless remote storage is configured.
+  tiering::RemoteLogManager* remote_logs() const;
 
   // What the cleaner says of a log, and up to where it is clean.
   std::optional<storage::CleanerStatus> cleaner_status(const TopicPartition& partition) const;

@@ -1,5 +1,5 @@
 # The inspector: HTTP + JSON endpoints over read-only snapshots of a broker or of a data directory, and the page that reads them.
-cordwood_library(inspector DEPS cordwood_base cordwood_io cordwood_record cordwood_protocol cordwood_storage cordwood_broker
+cordwood_library(inspector DEPS cordwood_base cordwood_io cordwood_record cordwood_protocol cordwood_storage cordwood_remote_log cordwood_broker
                  cordwood_net cordwood_node cordwood_client cordwood_command cordwood_decoding cordwood_datadir Boost::json z)
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)

@@ -169,15 +169,18 @@ Result<api::SettingsPreview> Actions::preview_settings(Source& source, const api
 
 Result<api::Done> Actions::retain(const TopicPartition& partition) {
   const auto [gone, log_start_offset] = TRY(maintenance_.apply_retention(partition));
+  const auto replica = view_.find(partition);
+  const bool is_tiered = replica != nullptr && replica->log()->config().uploads_segments();
   api::Done done;
   if (gone.empty()) {
-    done.says = "Nothing was deleted: all segments are within the retention limits.";
+    done.says = is_tiered ? "No local segment was deleted: each is within the local limits, or has not been copied yet."
+                          : "Nothing was deleted: all segments are within the retention limits.";
     return done;
   }
   std::int64_t bytes = 0;
   for (const storage::RetentionVerdict& verdict : gone) bytes += verdict.segment.size.value;
-  done.says = fmt::format("Deleted {} segment{} ({} bytes). The log now starts at offset {}. {}", gone.size(), gone.size() == 1 ? "" : "s", bytes,
-                          log_start_offset, storage::describe(gone.front()));
+  done.says = fmt::format("Deleted {} {}segment{} ({} bytes). The log {} starts at offset {}. {}", gone.size(), is_tiered ? "local " : "",
+                          gone.size() == 1 ? "" : "s", bytes, is_tiered ? "still" : "now", log_start_offset, storage::describe(gone.front()));
   return done;
 }
 

@@ -22,6 +22,7 @@
 #include "inspector/settings/acl_view.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/share_progress.h"
+#include "inspector/tiers/tiers_view.h"
 #include "inspector/transaction_views.h"
 #include "inspector/views/partition_checks.h"
 #include "inspector/views/segment_maps.h"
@@ -167,6 +168,7 @@ Result<api::TopicPage> SourceHandlers::topics(const api::TopicsQuery& query) {
     row.problems = facts.problems;
     row.remote_partitions = facts.remote_partitions;
     row.uncounted_partitions = facts.uncounted_partitions.value_or(facts.remote_partitions);
+    row.remote_storage_bytes = facts.remote_storage_bytes;
   }
   const std::size_t next = page.from + answer.rows.size();
   if (!answer.rows.empty() && next < found.size()) answer.next = static_cast<std::int64_t>(next);
@@ -213,6 +215,17 @@ Result<api::RecordPage> SourceHandlers::records(const api::RecordsQuery& query) 
   };
   TRY(read_partition(source_, name, clock_, read_page));
   return page;
+}
+
+Result<api::Tiers> SourceHandlers::tiers(const api::TiersQuery& query) {
+  const PartitionAt at = TRY(find(query.topic, query.partition));
+  return view_tiers(at, query, clock_.now());
+}
+
+Result<api::RemoteSegmentPage> SourceHandlers::remote_segments(const api::RemoteSegmentsQuery& query) {
+  const Page page = TRY(page_of(query.from, query.limit));
+  const PartitionAt at = TRY(find(query.topic, query.partition));
+  return view_remote_segments(at, page);
 }
 
 Result<api::Lookup> SourceHandlers::lookup(const api::LookupQuery& query) {

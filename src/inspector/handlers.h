@@ -52,6 +52,8 @@ class SourceHandlers final : public api::Handlers {
   Result<api::Batch> batch(const api::BatchQuery& query) override;
   Result<api::IndexPage> index(const api::IndexQuery& query) override;
   Result<api::RecordPage> records(const api::RecordsQuery& query) override;
+  Result<api::Tiers> tiers(const api::TiersQuery& query) override;
+  Result<api::RemoteSegmentPage> remote_segments(const api::RemoteSegmentsQuery& query) override;
   Result<api::Lookup> lookup(const api::LookupQuery& query) override;
   Result<api::Retention> retention(const api::RetentionQuery& query) override;
   Result<api::Compaction> compaction(const api::CompactionQuery& query) override;

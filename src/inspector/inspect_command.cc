@@ -9,7 +9,9 @@
 #include "broker/configs/config_providers.h"
 #include "command/decoding_options.h"
 #include "command/help.h"
+#include "command/remote_options.h"
 #include "command/token_option.h"
+#include "datadir/remote/read_only_store.h"
 #include "inspector/commands.h"
 #include "inspector/contents/quiet_logger.h"
 #include "inspector/contents/schema_settings.h"
@@ -34,7 +36,8 @@ constexpr cli::OptionSpec kInspectOptions[] = {
     {.name = "token", .argument = "TOKEN", .help = "the token that requests must carry (default: generated and printed if one is required)"},
     {.name = "token-file", .argument = "FILE", .help = "read the token from this file, which keeps it out of the process list"},
     {.name = "tls-config", .argument = "FILE", .help = "serve HTTPS with the key store that this properties file names in cordwood.inspector.ssl.* or ssl.*"},
-    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings", .letter = 'c'},
+    {.name = "config", .argument = "FILE", .help = "the broker's server.properties, for its default topic settings and its remote storage", .letter = 'c'},
+    cli::kRemoteStorageOption,
     {.name = "schemas-from", .argument = "DIR", .help = "read the schema registry's topic from this directory instead of the shown one"},
     cli::kSchemasTopicOption,
     cli::kSchemaRegistryOption,
@@ -87,6 +90,23 @@ Result<std::shared_ptr<const security::TlsContext>> https_context_of(const Optio
   return node::open_https_context(config, {session.files, session.clock, logger});
 }
 
+// Only --remote-storage must work. If the store of --config does not, the views of tiered partitions say why.
+Result<void> open_named_store(const Options& options, Session& session, const std::optional<std::string>& config,
+                              DirectorySource& source) {
+  const auto url = options.value(cli::kRemoteStorageOption.name);
+  if (!url) return Error{Errc::invalid, url.error().message};
+  auto opened = offline::ReadOnlyStore::open(
+      {session.files, session.clock, session.random, session.variable, session.interrupted}, {*url, config});
+  if (!opened && *url) return opened.error();
+  if (!opened) {
+    source.set_store(Error{Errc::io, opened.error().message()});
+  } else if (const std::shared_ptr<offline::ReadOnlyStore> store = *std::move(opened)) {
+    for (const std::string& warning : store->warnings()) session.err.print("cordwood inspect: {}\n", warning);
+    source.set_store(TierStore{store->segments().location(), {store, &store->reader()}});
+  }
+  return {};
+}
+
 Result<int> inspect_directory(const Options& options, Session& session) {
   const auto config = options.value("config");
   if (!config) return Error{Errc::invalid, config.error().message};
@@ -95,6 +115,7 @@ Result<int> inspect_directory(const Options& options, Session& session) {
   HttpAddress address = TRY(address_of(options));
   const std::string& dirs = options.words().front();
   const auto source = TRY(DirectorySource::open(session.files, session.clock, session.random, dirs, *config));
+  TRY(open_named_store(options, session, *config, *source));
   SchemaSources schemas = TRY(read_schema_options(options, session, *source));
 
   QuietLogger logger;  // the command prints only its one line

@@ -134,6 +134,11 @@ Service::Service(ServiceParts parts, GuardRules rules)
       downloads_(parts_.source, parts_.clock, decoder_),
       ticker_(parts_.source, parts_.clock) {}
 
+void Service::cancel_requests() {
+  stop_.request_stop();
+  parts_.source.stop_store_calls();
+}
+
 HttpAnswer Service::error_answer(int status, const std::string& message) const { return problem_answer(status, message); }
 
 HttpAnswer Service::answer_without_token(const HttpRequest& request, std::string_view path,

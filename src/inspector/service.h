@@ -44,7 +44,7 @@ class Service : public node::MonitoringService {
 
   std::vector<std::string> tick(std::span<const std::shared_ptr<EventStream>> streams) override;
   void all_streams_ended() override;
-  void cancel_requests() override { stop_.request_stop(); }
+  void cancel_requests() override;
 
  private:
   HttpAnswer answer_other_route(const GuardedRequest& request) override;

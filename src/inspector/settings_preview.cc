@@ -2,12 +2,16 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <set>
+#include <utility>
 
 #include "broker/configs/topic_configs.h"
+#include "inspector/tiers/tier_retention.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/retention_walk.h"
 #include "inspector/views/views.h"
+#include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -40,18 +44,33 @@ Result<void> add_retention_loss(const PartitionAt& at, const storage::LogConfig&
                                 api::SettingsPreview& preview) {
   const ExtentAt extent = TRY(extent_of(at));
   const std::vector<ByteCount> sizes = sizes_of(at, extent);
-  const JudgedSegments judged = judge_segments(at, extent, sizes, storage::RetentionLimits::of(proposed), now, 0, 0);
-  for (const ByteCount size : sizes) preview.total_bytes += size.value;
-  if (!judged.complete || !judged.unreadable.empty()) ++preview.unchecked_partitions;
-  if (judged.goes_segments == 0) return {};
+  // Only the total limits delete records. In a tiered log, they delete a local segment's records soon after its upload.
+  storage::LogConfig total = proposed;
+  total.remote_storage_enable = false;
+  const JudgedSegments judged = judge_segments(at, extent, sizes, total, now, 0, 0);
+  const RemoteLoss remote = at.tier ? TRY(find_remote_loss(at, proposed, now)) : RemoteLoss{};
+  if (!judged.complete || !judged.unreadable.empty() || !remote.is_complete) ++preview.unchecked_partitions;
 
-  // Retention deletes the oldest segments only.
-  const Offset new_start = std::max(extent.log_start, extent.segments[judged.goes_segments - 1].next);
-  const api::PartitionLoss loss{.partition = at.partition.partition.value,
-                                .segments = judged.goes_segments,
-                                .size_bytes = judged.goes_bytes.value,
-                                .log_start = extent.log_start.value,
-                                .new_log_start = new_start.value};
+  api::PartitionLoss loss{.partition = at.partition.partition.value,
+                          .segments = remote.segments,
+                          .size_bytes = remote.bytes.value,
+                          .log_start = extent.log_start.value,
+                          .new_log_start = std::max(extent.log_start, remote.log_start).value};
+  const std::optional<Offset> highest_remote = at.tier ? at.log->tiering().highest_remote_offset() : std::nullopt;
+  preview.total_bytes += remote.total_bytes.value;
+  for (std::size_t i = 0; i < sizes.size(); ++i) {
+    const bool has_copy = highest_remote && extent.segments[i].next <= next(*highest_remote);
+    if (!has_copy) preview.total_bytes += sizes[i].value;
+    // Retention deletes the oldest segments only.
+    if (std::cmp_greater_equal(i, judged.goes_segments)) continue;
+    loss.new_log_start = std::max(loss.new_log_start, extent.segments[i].next.value);
+    if (has_copy) continue;
+    ++loss.segments;
+    loss.size_bytes += sizes[i].value;
+  }
+  if (loss.segments == 0) return {};
+
+  preview.deleted_remote_bytes += remote.bytes.value;
   preview.deleted_segments += loss.segments;
   preview.deleted_bytes += loss.size_bytes;
   preview.deleted_offsets += loss.new_log_start - loss.log_start;

@@ -24,6 +24,7 @@ import decoding_scene
 import group_types_scene
 import harness
 import probes
+import tiered_scene
 import wire
 from harness import check, check_equal, tool
 
@@ -293,6 +294,19 @@ def on_cluster(folder, chosen):
         look(["cluster"], address, "cluster", chosen)
 
 
+def on_tiered_topic(folder, chosen):
+    if chosen and "tiered" not in chosen:
+        return
+    with tiered_scene.play(folder) as broker:
+        tiered_scene.remove_second_segment(folder)
+        look(["tiered"], inspector_address(broker), "tiered", chosen)
+
+
+def tiered_shots(folder, out):
+    with tiered_scene.play(folder) as broker:
+        print(node("shots", inspector_address(broker), out, "tiers", "/topics/events/0?tab=remote"))
+
+
 def cluster_shots(folder, out):
     """Broker 3 is killed after 900 records, and misses 300."""
     with three_brokers(folder) as (servers, address):
@@ -318,6 +332,7 @@ def on_directories(folder, chosen):
     on_routine_actions(folder, chosen)
     on_coordinators(folder, chosen)
     on_group_types(folder, chosen)
+    on_tiered_topic(folder, chosen)
     for make, what, scripts in [(lambda at: golden_copy(at, "golden"), "golden", ON_GOLDEN), (damaged_copy, "damaged", ON_DAMAGED),
                                 (big_copy, "big", ON_BIG), (huge_directory, "huge", ["huge"]), (many_directory, "many", ["many"])]:
         if chosen and not set(chosen) & set(scripts):
@@ -339,6 +354,7 @@ def shots(folder, chosen):
     with harness.Inspect(folder, os.path.basename(golden_copy(folder, "kafka-data"))) as inspect:
         print(node("shots", inspect.start().url, out, "transactions", "/topics/g-txn/0"))
     cluster_shots(folder, out)
+    tiered_shots(folder, out)
 
 
 def need_packages():

@@ -12,6 +12,7 @@ import group_types_scene
 import harness
 import jsonschema
 import pytest
+import tiered
 from broker_process import BrokerProcess
 from inspector_http import Inspector
 
@@ -165,8 +166,23 @@ def use_cluster(tmp_path):
     return api
 
 
+def use_tiered_topic(tmp_path):
+    (tmp_path / "tiered").mkdir()
+    with tiered.single_node(tmp_path / "tiered", settings={"cordwood.inspector.listener": "127.0.0.1:0"}) as broker:
+        topic = tiered.Topic(broker.start(), "orders").create()
+        topic.append()
+        topic.wait_until_remote_only()
+        api = DescribedApi(f"http://127.0.0.1:{broker.inspector_port()}")
+        for name in ("tiers", "remote_segments", "retention"):
+            api.call(name, **PARTITION)
+        for name in ("records", "lookup", "life"):
+            api.call(name, **PARTITION, offset="0")
+    return api
+
+
 def test_every_operation_responds_as_described(start_broker, cordwood, tmp_path):
     apis = [use_broker(start_broker, cordwood), use_directory(tmp_path), use_cluster(tmp_path)]
+    apis.append(use_tiered_topic(tmp_path))
     assert set().union(*(api.succeeded for api in apis)) == apis[0].operations.keys()
 
 

@@ -28,10 +28,11 @@ const ends = {
     'broker 1: high watermark 4 → 5',
   ],
   self_healing: ['anna, bert, cleo, dora, emil', "identical to the leader's", 'No record was lost'],
+  tiered_storage: ['moves the log start to 3', 'dora, emil, finn, gina', 'log start 0 → 3'],
 };
 
 const demos = (await ask('/api/v1/demos'))?.rows ?? [];
-expect('there are twelve demos', demos.length === 12, String(demos.length));
+expect('there are thirteen demos', demos.length === 13, String(demos.length));
 for (const name of Object.keys(ends))
   expect(
     `${name} is there`,

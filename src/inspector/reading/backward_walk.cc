@@ -51,6 +51,8 @@ Offset BackwardWalk::window_start(Offset from, Offset end) const {
 }
 
 Result<BatchWalk> BackwardWalk::read(PartitionReader& reader, Offset from, Offset end, const BatchVisitor& visit) {
+  // A window stays in one tier, so that the local records do not depend on remote storage.
+  if (const Offset local_start = reader.bounds().local_start; local_start < end) from = std::max(from, local_start);
   const Offset start = window_start(from, end);
   BatchWindow window =
       TRY(read_batch_window(reader, start, end, knows_density_ ? kMaxWindowBytes : kMaxProbeWindowBytes));

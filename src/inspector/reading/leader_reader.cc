@@ -7,11 +7,11 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <set>
 #include <utility>
 #include <vector>
 
 #include "inspector/reading/broker_requests.h"
+#include "inspector/reading/fetched_batches.h"
 #include "inspector/reading/leader_offsets.h"
 #include "inspector/views/partition_files.h"
 #include "record/control_record.h"
@@ -27,41 +27,6 @@ struct FetchedBatches {
   std::vector<ReadBatch> batches;
   Offset high_watermark;
 };
-
-// Leaves out the partial batch with which a response may end.
-Result<std::vector<ReadBatch>> split_fetched_batches(BytesView bytes) {
-  std::vector<ReadBatch> batches;
-  while (bytes.size() > record::kMagic) {
-    const record::EntryPrefix prefix = TRY(record::read_prefix(bytes));
-    const auto size = static_cast<std::size_t>(prefix.total_size().value);
-    if (size > bytes.size()) break;
-    ReadBatch batch{.bytes = bytes.first(size), .magic = prefix.magic, .last_offset = prefix.offset};
-    if (prefix.magic >= 2) {
-      batch.header = TRY(record::read_header(batch.bytes));
-      batch.last_offset = batch.header->last_offset();
-    }
-    batches.push_back(batch);
-    bytes = bytes.subspan(size);
-  }
-  return batches;
-}
-
-// As in a read_committed consumer: an aborted transaction reaches from its first offset to its producer's next marker.
-void set_fetched_outcomes(std::vector<protocol::FetchResponse::AbortedTransaction> aborted,
-                          std::vector<ReadBatch>& batches) {
-  std::ranges::sort(aborted, {}, &protocol::FetchResponse::AbortedTransaction::first_offset);
-  auto upcoming = aborted.begin();
-  std::set<std::int64_t> aborting;
-  for (ReadBatch& batch : batches) {
-    if (!batch.header) continue;
-    for (; upcoming != aborted.end() && upcoming->first_offset <= batch.last_offset.value; ++upcoming) {
-      aborting.insert(upcoming->producer_id);
-    }
-    const std::int64_t producer_id = batch.header->producer_id;
-    if (batch.header->is_control()) aborting.erase(producer_id);
-    batch.outcome = aborting.contains(producer_id) ? TransactionOutcome::aborted : TransactionOutcome::committed;
-  }
-}
 
 class LeaderReader final : public PartitionReader {
  public:
@@ -156,9 +121,11 @@ class LeaderReader final : public PartitionReader {
     if (response.records) fetched.batches = TRY(split_fetched_batches(response.records->bytes));
     if (!fetched.batches.empty() && fetched.batches.back().last_offset < from) fetched.batches.clear();
     if (isolation == FetchIsolation::read_committed) {
-      set_fetched_outcomes(
-          response.aborted_transactions.value_or(std::vector<protocol::FetchResponse::AbortedTransaction>()),
-          fetched.batches);
+      std::vector<storage::AbortedTransaction> aborted;
+      if (response.aborted_transactions) {
+        for (const auto& one : *response.aborted_transactions) aborted.push_back({one.producer_id, {one.first_offset}});
+      }
+      set_fetched_outcomes(std::move(aborted), fetched.batches);
     }
     fetched.frame = std::move(answer.frame);
     return fetched;

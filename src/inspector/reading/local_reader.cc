@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <iterator>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "inspector/tiers/tier_reads.h"
 #include "inspector/views/records_view.h"
 
 namespace cordwood::inspector {
@@ -13,14 +15,56 @@ namespace {
 
 class LocalReader final : public PartitionReader {
  public:
-  LocalReader(PartitionAt at, ExtentAt extent, Source* source)
-      : PartitionReader(std::move(at), {extent.log_start, extent.last_stable, extent.high_watermark, extent.log_end}),
+  LocalReader(const PartitionAt& at, ExtentAt extent, Source* source)
+      : PartitionReader(at, {extent.log_start, extent.last_stable, extent.high_watermark, extent.log_end,
+                             at.tier ? extent.local_start() : Offset{0}}),
         extent_(std::move(extent)),
         source_(source) {}
 
   std::optional<NodeId> serving_broker() const override { return std::nullopt; }
 
   Result<BatchWalk> read(Offset from, Offset end, const BatchVisitor& visit) override {
+    if (from < end && is_only_in_tier(partition(), extent_, from)) return read_tier(from, end, visit);
+    BatchWalk walk = TRY(read_files(from, end, visit));
+    // Local retention may have deleted the first segment in between.
+    const bool is_stuck = walk.scanned == ByteCount{0} && walk.next == from && from < end;
+    return is_stuck && is_only_in_tier(partition(), extent_, from) ? read_tier(from, end, visit) : walk;
+  }
+
+  Result<Offset> first_offset_since(TimestampMs time) override {
+    const auto log = find_log();
+    if (log == nullptr) return extent_.log_start;
+    const Offset known_end = log->log_end_offset();
+    const auto found = log->find_by_timestamp_within(time, kLargestShownBatch);
+    // Remote storage comes second, so that it covers a segment that local retention deletes in between.
+    if (is_only_in_tier(partition(), extent_, extent_.log_start)) {
+      const auto older =
+          find_tier_time(partition(), time, extent_.log_start, local_start_now(partition(), extent_), nullptr);
+      if (!older) return older.error();
+      if (*older) return (*older)->offset;
+    }
+    if (!found) return extent_.log_start;
+    return *found ? (*found)->offset : known_end;
+  }
+
+ private:
+  // AbortedTransactions holds a bounded number of transactions, so it is loaded for this many offsets on either side.
+  static constexpr std::int64_t kWindowOffsets = 25'000;
+
+  Result<BatchWalk> read_tier(Offset from, Offset end, const BatchVisitor& visit) const {
+    end = std::min(end, local_start_now(partition(), extent_));
+    const TierBatches stored = TRY(read_tier_batches(partition(), from, end));
+    BatchWalk walk{.next = from, .scanned = ByteCount{std::ssize(stored.bytes)}};
+    for (const ReadBatch& batch : stored.batches) {
+      if (walk.next >= end || (batch.header && batch.header->base_offset >= end)) break;
+      if (visit(batch) == record::Walk::stop) return walk;
+      walk.next = std::min(next(batch.last_offset), end);
+    }
+    walk.next = std::min(stored.next_offset, end);
+    return walk;
+  }
+
+  Result<BatchWalk> read_files(Offset from, Offset end, const BatchVisitor& visit) const {
     // Without a log, the end is where the readable batches end. Walking on reveals whether corruption follows them.
     const bool looks_beyond = !extent_.has_log && end == extent_.log_end && end < Offset{INT64_MAX};
     if (from >= end && !looks_beyond) return BatchWalk{.next = end};
@@ -43,19 +87,6 @@ class LocalReader final : public PartitionReader {
     const Offset reached = is_covered || walk.complete ? end : std::min(walk.next, end);
     return BatchWalk{reached, scanned, std::move(walk.problem)};
   }
-
-  Result<Offset> first_offset_since(TimestampMs time) override {
-    const auto log = find_log();
-    if (log == nullptr) return extent_.log_start;
-    const Offset known_end = log->log_end_offset();
-    const auto found = log->find_by_timestamp_within(time, kLargestShownBatch);
-    if (!found) return extent_.log_start;
-    return *found ? (*found)->offset : known_end;
-  }
-
- private:
-  // AbortedTransactions holds a bounded number of transactions, so it is loaded for this many offsets on either side.
-  static constexpr std::int64_t kWindowOffsets = 25'000;
 
   std::shared_ptr<const storage::PartitionLog> find_log() const {
     return partition().log || source_ == nullptr ? partition().log : source_->log(partition().partition);
@@ -90,9 +121,9 @@ class LocalReader final : public PartitionReader {
 
 }  // namespace
 
-Result<std::unique_ptr<PartitionReader>> open_local_reader(PartitionAt at, Source* source) {
+Result<std::unique_ptr<PartitionReader>> open_local_reader(const PartitionAt& at, Source* source) {
   ExtentAt extent = TRY(extent_of(at));
-  return std::unique_ptr<PartitionReader>(std::make_unique<LocalReader>(std::move(at), std::move(extent), source));
+  return std::unique_ptr<PartitionReader>(std::make_unique<LocalReader>(at, std::move(extent), source));
 }
 
 }  // namespace cordwood::inspector

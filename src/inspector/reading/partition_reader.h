@@ -1,4 +1,4 @@
-// Reads the batches of one partition, either from this broker's files or from the partition's leader.
+// Reads the batches of one partition, from this broker's files and its remote storage, or from the partition's leader.
 //
 // A reader lives for one HTTP request or less. Get one from readers.h. Records must be taken out of a batch with
 // each_record(), which withholds secrets. Thread safety: one thread, which must not be an event loop.
@@ -28,7 +28,8 @@ struct LogBounds {
   Offset log_start;
   Offset last_stable;
   Offset high_watermark;
-  Offset log_end;  // another broker serves nothing beyond its high watermark, so this then equals it
+  Offset log_end;         // another broker serves nothing beyond its high watermark, so this then equals it
+  Offset local_start{0};  // the records below it are read from remote storage; 0 if that is unknown
 };
 
 enum class TransactionOutcome : std::uint8_t {
@@ -42,6 +43,7 @@ struct ReadBatch {
   struct Location {
     Offset segment;
     FilePosition position;
+    bool is_in_remote_storage = false;
   };
 
   BytesView bytes;  // valid during the visit

@@ -8,8 +8,8 @@
 
 #include "inspector/reading/broker_requests.h"
 #include "inspector/reading/leader_offsets.h"
-#include "inspector/reading/local_reader.h"
 #include "inspector/reading/leader_reader.h"
+#include "inspector/reading/local_reader.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -36,8 +36,8 @@ Result<void> read_at_leader(Source& source, const TopicPartition& partition, con
 
 Result<void> read_local_files(Source& source, const TopicPartition& partition, std::string doubt,
                               const std::function<Result<void>(PartitionReader&)>& use) {
-  PartitionAt at = TRY(source.partition(partition));
-  const auto reader = TRY(open_local_reader(std::move(at), &source));
+  const PartitionAt at = TRY(source.partition(partition));
+  const auto reader = TRY(open_local_reader(at, &source));
   reader->set_doubt(std::move(doubt));
   return use(*reader);
 }
@@ -99,8 +99,8 @@ std::vector<Result<LogBounds>> committed_bounds(Source& source, std::span<const 
 }
 
 Result<std::unique_ptr<PartitionReader>> open_replica_reader(Source& source, const TopicPartition& partition) {
-  PartitionAt at = TRY(source.partition_files(partition));
-  return open_local_reader(std::move(at), &source);
+  const PartitionAt at = TRY(source.partition_files(partition));
+  return open_local_reader(at, &source);
 }
 
 Result<std::unique_ptr<PartitionReader>> open_reader(Source& source, const TopicPartition& partition,

@@ -132,7 +132,8 @@ class StretchCollector {
     const RecordPlace place{.segment = location.segment,
                             .position = location.position,
                             .control = batch.header && batch.header->is_control(),
-                            .aborted = *outcome == TransactionOutcome::aborted};
+                            .aborted = *outcome == TransactionOutcome::aborted,
+                            .is_in_remote_storage = location.is_in_remote_storage};
     api::Match& match = stretch_.matches.emplace_back();
     match.partition = reader_.partition().partition.partition.value;
     match.in_open_transaction = *outcome == TransactionOutcome::open;

@@ -32,8 +32,18 @@ Result<void> collect_page_rows(PartitionReader& reader, const RecordQuery& query
     const bool has_progress = range.end - range.from < total;
     if (has_progress && (page.scanned_bytes >= kMaxRecordPageBytes || clock.monotonic() >= deadline)) break;
     range.max_matches = count - page.rows.size();
-    Stretch stretch = TRY(order == ScanOrder::oldest ? scan_stretch(reader, query, range)
-                                                     : scan_stretch_backward(reader, query, range, backward));
+    Result<Stretch> read = order == ScanOrder::oldest ? scan_stretch(reader, query, range)
+                                                      : scan_stretch_backward(reader, query, range, backward);
+    if (!read) {
+      // The page ends where remote storage has failed, so that the next page reports the error again.
+      const bool is_in_tier =
+          (order == ScanOrder::oldest ? next(range.from) : range.end) <= reader.bounds().local_start;
+      if (page.rows.empty() || !is_in_tier) return read.error();
+      page.incomplete = true;
+      add_page_sentence(page, fmt::format("This page ends early: {}.", read.error().message()));
+      break;
+    }
+    Stretch& stretch = *read;
     (order == ScanOrder::oldest ? range.from : range.end) = stretch.next;
     page.scanned_bytes += stretch.scanned_bytes.value;
     for (api::Match& match : stretch.matches) page.rows.push_back(std::move(match.record));

@@ -150,6 +150,18 @@ void TopicScan::give_up(Position& position, const Error& error) {
   position.trouble.reset();
 }
 
+bool TopicScan::give_up_tier(Position& position, const Error& error) {
+  if (position.local_start <= position.next || position.local_start >= position.end) return false;
+  coverage_.add_unread(
+      position.partition,
+      fmt::format("skipped offsets {} to {}: {}", position.next, position.local_start.value - 1, error.message()),
+      position.local_start - position.next);
+  position.next = position.local_start;
+  position.seek_time.reset();
+  position.trouble.reset();
+  return true;
+}
+
 Result<Stretch> TopicScan::try_read_stretch(Slice& slice, Position& position, ScanOrder order,
                                             std::size_t max_matches) {
   const TopicPartition name{topic_, position.partition};
@@ -160,6 +172,7 @@ Result<Stretch> TopicScan::try_read_stretch(Slice& slice, Position& position, Sc
   const Offset first_left = std::clamp(reader->bounds().log_start, position.next, position.end);
   slice.page.deleted_offsets += (first_left - position.next).value;
   position.next = first_left;
+  position.local_start = reader->bounds().local_start;
   if (position.seek_time) {
     const Offset found = TRY(reader->first_offset_since(*position.seek_time));
     position.next = std::clamp(found, position.next, position.end);
@@ -176,7 +189,7 @@ Stretch TopicScan::read_stretch(Slice& slice, Position& position, ScanOrder orde
   if (!stretch) {
     const Error& error = stretch.error();
     const bool is_retried = should_retry(slice, position, error) || (kind_ == Kind::follow && is_transient(error));
-    if (!is_retried) give_up(position, error);
+    if (!is_retried && !give_up_tier(position, error)) give_up(position, error);
     return {};
   }
   slice.has_read = true;

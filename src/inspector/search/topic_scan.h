@@ -70,6 +70,7 @@ class TopicScan {
     TimestampMs reached{0};  // decides which partition is read next
     BackwardWalk backward;
     Offset tallied_from{INT64_MAX};  // see StretchLimits
+    Offset local_start{0};           // as of the last read
 
     bool has_work() const { return next < end || !is_visited; }
     bool is_readable() const { return bounds && has_work(); }
@@ -84,6 +85,8 @@ class TopicScan {
   // Notes the error, and returns whether it may still pass.
   bool should_retry(const Slice& slice, Position& position, const Error& error);
   void give_up(Position& position, const Error& error);
+  // If local records follow, gives up only those in remote storage. Returns false otherwise.
+  bool give_up_tier(Position& position, const Error& error);
 
   // Handles an error, and then returns an empty stretch.
   Stretch read_stretch(Slice& slice, Position& position, ScanOrder order, std::size_t max_matches);

@@ -10,6 +10,7 @@
 #include "broker/directory_claim.h"
 #include "broker/metadata/log/metadata_log.h"
 #include "broker/metadata/topic_name.h"
+#include "datadir/remote/tiered_log.h"
 #include "datadir/schemas/stored_schemas.h"
 #include "inspector/settings/broker_settings_view.h"
 #include "inspector/sources/internal_topic.h"
@@ -47,6 +48,7 @@ ByteCount size_of(const PartitionOnDisk& partition) {
 }
 
 Offset start_of(const PartitionOnDisk& partition) {
+  if (partition.is_tiered && partition.log_start) return *partition.log_start;
   const Offset first = partition.segments.empty() ? Offset{0} : partition.segments.front().base_offset;
   return std::max(partition.log_start.value_or(first), first);
 }
@@ -67,6 +69,12 @@ storage::LogConfig log_config_of(const offline::DataDirectory& data, const std::
     config.cleanup_delete = config.cleanup_compact = false;
     config.retention_ms = DurationMs{-1};
   }
+  return config;
+}
+
+storage::LogConfig log_config_of(const offline::DataDirectory& data, const PartitionOnDisk& partition) {
+  storage::LogConfig config = log_config_of(data, partition.partition.topic);
+  if (partition.is_tiered && !data.has_metadata) config.remote_storage_enable = true;
   return config;
 }
 
@@ -97,6 +105,7 @@ storage::CheckContext next_start_of(const offline::LogDirOnDisk& log_dir, const 
   next.is_in_use = log_dir.in_use;
   if (partition.recovery_point) next.recovery_point = *partition.recovery_point;
   if (partition.log_start) next.log_start = *partition.log_start;
+  next.is_tiered = partition.is_tiered;
   return next;
 }
 
@@ -245,6 +254,9 @@ Result<std::shared_ptr<const DirectorySource::Look>> DirectorySource::look_now(c
   look->taken = clock_.monotonic();
   look->data = TRY(offline::open_data_directory(fs_, dirs_, config_file_));
   look->table.taken = look->taken;
+  for (PartitionOnDisk& partition : look->data.partitions) {
+    if (partition.is_tiered) partition.log_start = offline::read_tiered_log(fs_, look->data, partition).log_start;
+  }
   measure(*look, before);
   const auto& image = *look->data.image;
   TopicFacts* facts = nullptr;
@@ -268,6 +280,9 @@ Result<std::shared_ptr<const DirectorySource::Look>> DirectorySource::look_now(c
       continue;
     }
     ++facts->partitions;
+    if (const auto size = tiers_.remote_bytes(look->data, partition)) {
+      facts->remote_storage_bytes = facts->remote_storage_bytes.value_or(0) + *size;
+    }
     if (lacks_segments(partition) || !look->measured_of(partition).damage.empty()) ++facts->problems;
     facts->records += (look->end_of(partition).value_or(least_end_of(partition)) - start_of(partition)).value;
   }
@@ -452,6 +467,7 @@ Result<api::Topic> DirectorySource::topic(const std::string& name) {
     if (const auto end = look->end_of(partition)) row.log_end = end->value;
     row.size_bytes = size_of(partition).value;
     row.segments = static_cast<std::int64_t>(partition.segments.size());
+    row.remote_storage_bytes = tiers_.remote_bytes(look->data, partition);
     if (const std::string& damage = look->measured_of(partition).damage; !damage.empty()) row.problem = damage;
     if (lacks_segments(partition)) row.problem = why_empty(fs_, partition);
     if (row.state == api::PartitionState::stray) row.problem = "the partition is not in the cluster metadata";
@@ -496,7 +512,7 @@ std::shared_ptr<DirectorySource::Opened> DirectorySource::open_log(const std::sh
   opened->with_swap_ended = with_swap_ended(*look, on_disk);
   const offline::LogDirOnDisk& log_dir = look->data.log_dirs[on_disk.log_dir];
   storage::OpenOptions options;
-  options.config = log_config_of(look->data, on_disk.partition.topic);
+  options.config = log_config_of(look->data, on_disk);
   options.producer.expiration_ms = look->data.config.producer_id_expiration_ms;
   options.is_metadata_log = on_disk.partition.topic == kClusterMetadata;
   if (on_disk.log_start) options.log_start_checkpoint = *on_disk.log_start;
@@ -551,10 +567,11 @@ Result<PartitionAt> DirectorySource::partition(const TopicPartition& name) {
   at.keeps = opened;
   at.directory = on_disk->directory;
   at.log_directory = look->data.log_dirs[on_disk->log_dir].path;
-  at.config = log_config_of(look->data, name.topic);
+  at.config = log_config_of(look->data, *on_disk);
   // The log lives in what was opened for it.
   if (opened->log) at.log = std::shared_ptr<storage::PartitionLog>(opened, opened->log.get());
   at.why_no_log = opened->why_no_log;
+  at.tier = tiers_.tier_of(look->data, *on_disk, at.log.get());
   at.next_start = next_start_of(look->data.log_dirs[on_disk->log_dir], *on_disk);
   at.cleaned_to = on_disk->cleaned_to;
   at.topic_id = on_disk->topic_id;
@@ -604,6 +621,7 @@ Result<PartitionAt> DirectorySource::partition_files(const TopicPartition& name)
     const Placement here = look->placement();
     return Error{Errc::not_found, here.is_remote(name) ? here.where_to_look(name) : "the partition is in none of these directories"};
   }
+  if (on_disk->is_tiered) return partition(name);
   const std::shared_ptr<io::FileSystem> ended = with_swap_ended(*look, *on_disk);
   PartitionAt at;
   at.partition = name;
@@ -635,7 +653,7 @@ PartitionBounds DirectorySource::bounds(const TopicPartition& name) {
 std::vector<storage::RetentionVerdict> DirectorySource::retention(const TopicPartition& name, TimestampMs now) {
   const auto look = this->look();
   const PartitionOnDisk* on_disk = look->find(name);
-  if (on_disk == nullptr || on_disk->segments.empty()) return {};
+  if (on_disk == nullptr || on_disk->segments.empty() || on_disk->is_tiered) return {};
   // By the names and sizes that are known, without a log.
   PartitionAt at;
   at.partition = name;
@@ -654,7 +672,7 @@ std::vector<storage::RetentionVerdict> DirectorySource::retention(const TopicPar
     sizes.push_back(segment.size);
   }
   extent.segments.back().active = true;
-  return judge_segments(at, extent, sizes, storage::RetentionLimits::of(at.config), now, 0, extent.segments.size()).verdicts;
+  return judge_segments(at, extent, sizes, at.config, now, 0, extent.segments.size()).verdicts;
 }
 
 std::shared_ptr<const DirectoryGroups> DirectorySource::groups_of(const std::shared_ptr<const Look>& look) {

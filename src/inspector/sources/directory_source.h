@@ -16,6 +16,7 @@
 #include "inspector/sources/directory_groups.h"
 #include "inspector/sources/directory_transactions.h"
 #include "inspector/sources/source.h"
+#include "inspector/tiers/directory_tiers.h"
 #include "io/file_system.h"
 #include "datadir/data_directory.h"
 #include "storage/segment/open_files.h"
@@ -36,6 +37,8 @@ class DirectorySource final : public Source {
   decoding::SchemaFeed schemas_feed(std::string topic);
   // Declares that the cluster runs on without this broker. Call it before other threads use the source.
   void mark_as_stopped_member() { is_stopped_member_ = true; }
+  // Names the store of tiered partitions, or why there is none. Call it before other threads use the source.
+  void set_store(Result<TierStore> store) { tiers_.set_store(std::move(store)); }
 
   api::Mode mode() const override { return api::Mode::directory; }
   api::About about() override;
@@ -58,6 +61,7 @@ class DirectorySource final : public Source {
   std::optional<broker::transactions::TransactionView> transaction(const std::string& id) override;
   OpenTransactions open_transactions() override;
   std::optional<api::PartitionTick> partition_tick(const TopicPartition& partition) override;
+  void stop_store_calls() override { tiers_.stop(); }
 
  private:
   struct Look;    // the directories as they were at one time
@@ -94,6 +98,7 @@ class DirectorySource final : public Source {
   std::shared_ptr<const Look> groups_look_ GUARDED_BY(groups_mu_);
   std::shared_ptr<const DirectoryGroups> groups_ GUARDED_BY(groups_mu_);
   DirectoryTransactions transactions_;
+  DirectoryTiers tiers_{fs_, clock_};
 };
 
 }  // namespace cordwood::inspector

@@ -20,6 +20,8 @@
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/share_progress.h"
 #include "inspector/sources/settings_text.h"
+#include "inspector/tiers/live_tier.h"
+#include "inspector/tiers/tier_retention.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -177,6 +179,14 @@ std::shared_ptr<const TopicTable> LiveSource::topics() {
   const MonotonicNs counted = clock_.monotonic();
   std::unordered_map<std::string_view, TopicFacts*> by_name;
   for (TopicFacts& facts : table->topics) by_name.emplace(facts.name, &facts);
+  for (const auto& partition : partitions) {
+    const auto at = view_.remote_logs() == nullptr ? by_name.end() : by_name.find(partition->name().topic);
+    if (at == by_name.end() || !at->second->topic_id) continue;
+    TopicFacts& facts = *at->second;
+    if (const auto size = live_remote_bytes(view_, *partition->log(), *facts.topic_id)) {
+      facts.remote_storage_bytes = facts.remote_storage_bytes.value_or(0) + *size;
+    }
+  }
   RateMeter::Sample sample;
   sample.reserve(partitions.size());
   MutexLock lock(mu_);
@@ -262,6 +272,7 @@ Result<api::Topic> LiveSource::topic(const std::string& name) {
     row.log_end = log.log_end_offset().value;
     row.size_bytes = log.size().value;
     row.segments = static_cast<std::int64_t>(log.segments().size());
+    row.remote_storage_bytes = live_remote_bytes(view_, log, state->id);
     if (!row.condition && broker::has_lost_records(log)) {
       row.problem = "corrupt data was cut from the log at startup; the readable batches are saved under damaged/";
     }
@@ -332,6 +343,7 @@ Result<PartitionAt> LiveSource::partition(const TopicPartition& name) {
     at.log_directory = io::Path(io::parent_of(at.directory));
     at.cleaned_to = view_.cleaned_to(name);
     at.cleaner = view_.cleaner_status(name);
+    at.tier = live_tier_of(view_, *at.log, topic->id, store_calls_);
   } else if (const std::optional<std::string> why = why_held(view_, name)) {
     return Error{Errc::closed, fmt::format("{}: {}", name.to_string(), *why)};
   } else {
@@ -380,6 +392,7 @@ Result<PartitionAt> LiveSource::partition_files(const TopicPartition& name) {
   at.fs = &view_.files();
   at.is_live = true;
   at.directory = at.log->directory();
+  at.tier = live_tier_of(view_, *at.log, topic->id, store_calls_);
   return at;
 }
 
@@ -424,8 +437,9 @@ ReplicaStanding LiveSource::standing(const TopicPartition& name) {
 }
 
 std::vector<storage::RetentionVerdict> LiveSource::retention(const TopicPartition& name, TimestampMs now) {
-  const auto log = this->log(name);
-  auto verdicts = log == nullptr ? Result<std::vector<storage::RetentionVerdict>>(Error{Errc::not_found, ""}) : log->explain_retention(now);
+  const Result<PartitionAt> at = partition_files(name);
+  if (!at) return {};
+  auto verdicts = at->tier ? forecast_remote_retention(*at, now) : at->log->explain_retention(now);
   return verdicts ? *std::move(verdicts) : std::vector<storage::RetentionVerdict>();
 }
 

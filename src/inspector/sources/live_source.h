@@ -10,6 +10,7 @@
 #include "broker/view.h"
 #include "inspector/cluster/peers.h"
 #include "inspector/sources/source.h"
+#include "inspector/tiers/store_calls.h"
 
 namespace cordwood::inspector {
 
@@ -72,6 +73,7 @@ class LiveSource : public Source {
   std::optional<broker::transactions::TransactionView> transaction(const std::string& id) override;
   OpenTransactions open_transactions() override;
   std::optional<api::PartitionTick> partition_tick(const TopicPartition& partition) override;
+  void stop_store_calls() override { store_calls_.stop(); }
 
  private:
   std::optional<RateMeter::Rate> rate_of(const broker::Partition& partition) EXCLUDES(mu_);
@@ -85,6 +87,7 @@ class LiveSource : public Source {
   const TimestampMs started_;
   const Peers peers_;
   BrokerRequests* const requests_;
+  StoreCalls store_calls_{clock_};
   Mutex mu_;
   RateMeter meter_ GUARDED_BY(mu_);
   std::shared_ptr<const TopicTable> table_ GUARDED_BY(mu_);

@@ -22,6 +22,8 @@
 
 namespace cordwood::inspector {
 
+struct TierAt;
+
 // Where a group stands in the partition.
 struct CommittedAt {
   std::string group;
@@ -57,6 +59,7 @@ struct PartitionAt {
   std::vector<CommittedAt> groups;
   DurationMs retention_check_interval{300'000};
   bool is_live = false;  // a broker runs on it
+  std::shared_ptr<const TierAt> tier;  // null unless the partition is tiered; see tiers/tier_at.h
 };
 
 }  // namespace cordwood::inspector

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 #include <string_view>
 
 #include "broker/configs/topic_configs.h"
@@ -47,6 +48,22 @@ constexpr std::array kWords{
     SettingWords{"unclean.leader.election.enable", "Whether an out-of-sync replica may become leader, which can lose records."},
 };
 
+// Shown only where tiered storage is available.
+constexpr std::array kTieringWords{
+    SettingWords{"local.retention.bytes", "Copied segments are deleted from the disk as long as this much stays there. -2 means retention.bytes."},
+    SettingWords{"local.retention.ms", "A copied segment is deleted from the disk once its newest record is older than this. -2 means retention.ms."},
+    SettingWords{"remote.copy.lag.bytes", "A closed segment may wait for its upload until this many bytes follow it. -1 means local.retention.bytes."},
+    SettingWords{"remote.copy.lag.ms", "A closed segment may wait for its upload until it is this old. -1 means local.retention.ms."},
+    SettingWords{"remote.log.copy.disable", "Whether uploads are stopped. Remote segments stay readable."},
+    SettingWords{"remote.log.delete.on.disable", "Whether remote.storage.enable may be switched off, which deletes the remote segments."},
+    SettingWords{"remote.storage.enable", "Whether closed segments are copied to remote storage."},
+};
+
+const SettingWords* find_words(std::span<const SettingWords> table, std::string_view name) {
+  const auto found = std::ranges::find(table, name, &SettingWords::name);
+  return found == table.end() ? nullptr : &*found;
+}
+
 }  // namespace
 
 std::string startup_source(const broker::Config& config, const std::string& key) {
@@ -79,10 +96,12 @@ const char* source_words(storage::SettingSource source) {
 
 std::vector<api::Setting> settings_of(const broker::Config& config, const broker::metadata::Image& image, const std::string& topic) {
   const auto& overrides = image.config({broker::metadata::ResourceType::topic, topic});
+  const bool shows_tiering = config.remote_log.is_enabled || overrides.contains("remote.storage.enable");
   std::vector<api::Setting> settings;
   for (const ConfigEntry& entry : broker::configs::describe_topic_configs(config, image, overrides)) {
-    const auto* words = std::ranges::find(kWords, entry.name, &SettingWords::name);
-    if (words == kWords.end()) continue;
+    const SettingWords* words = find_words(kWords, entry.name);
+    if (words == nullptr && shows_tiering) words = find_words(kTieringWords, entry.name);
+    if (words == nullptr) continue;
     const broker::configs::SettingOrigin origin = broker::configs::origin_of_topic_setting(config, image, overrides, entry.name);
     api::Setting& setting = settings.emplace_back();
     setting.name = entry.name;

@@ -35,6 +35,8 @@ struct TopicFacts : broker::TopicTotals {
   std::optional<double> bytes_per_second;
   // The partitions whose records `records` may lack. If it is absent, these are the remote partitions.
   std::optional<std::int64_t> uncounted_partitions;
+  // Of the copied segments of its replicas here. Absent unless one is tiered and its catalog is known.
+  std::optional<std::int64_t> remote_storage_bytes;
 };
 
 // All topics, by name, at one time.
@@ -143,7 +145,8 @@ class Source {
   virtual Result<PartitionAt> partition(const TopicPartition& partition) = 0;
   // A cheaper topic(), for callers that visit every partition. Fails with Errc::not_found.
   virtual Result<TopicShape> shape(const std::string& topic) = 0;
-  // A cheaper partition() that is enough to read records. It leaves out settings and groups, and opens no log.
+  // A cheaper partition() that is enough to read records. It leaves out settings and groups, and opens no log
+  // unless the partition is tiered.
   virtual Result<PartitionAt> partition_files(const TopicPartition& partition) = 0;
   // Its log alone. Null: there is none, or it cannot be opened. Of a directory it may have to be opened for that.
   virtual std::shared_ptr<const storage::PartitionLog> log(const TopicPartition& partition) = 0;
@@ -160,6 +163,7 @@ class Source {
   // Null only if every standing is `authoritative`.
   virtual BrokerRequests* broker_requests() { return nullptr; }
   // What retention makes of its segments, oldest first; nothing where that is not known. No log is opened for it.
+  // For a tiered partition these are the remote segments, because deleting a local one loses no record.
   virtual std::vector<storage::RetentionVerdict> retention(const TopicPartition& partition, TimestampMs now) = 0;
   virtual Result<std::vector<GroupFacts>> groups() = 0;
   // Why groups() may lack some of the cluster's groups.
@@ -171,6 +175,8 @@ class Source {
   virtual OpenTransactions open_transactions() = 0;
   // What moves in one partition; nothing when there is no such partition, or nothing can move.
   virtual std::optional<api::PartitionTick> partition_tick(const TopicPartition& partition) = 0;
+  // Makes the running and all later reads from remote storage fail.
+  virtual void stop_store_calls() {}
 };
 
 }  // namespace cordwood::inspector

@@ -9,6 +9,7 @@
 #include "inspector/contents/record_decoder.h"
 #include "inspector/sentences.h"
 #include "inspector/sources/settings_text.h"
+#include "inspector/tiers/tier_life.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/records_view.h"
 #include "inspector/views/retention_walk.h"
@@ -219,7 +220,7 @@ void add_end(const PartitionAt& at, const ExtentAt& extent, const FoundLogRecord
   const std::vector<ByteCount> sizes = sizes_of(at, extent);
   const auto place = std::ranges::lower_bound(extent.segments, found.segment.base, {}, &SegmentAt::base);
   const auto i = static_cast<std::size_t>(place - extent.segments.begin());
-  const JudgedSegments judged = judge_segments(at, extent, sizes, storage::RetentionLimits::of(at.config), now, i, i + 1);
+  const JudgedSegments judged = judge_segments(at, extent, sizes, at.config, now, i, i + 1);
   if (!judged.verdicts.empty()) {
     const storage::RetentionVerdict& verdict = judged.verdicts.front();
     std::optional<std::int64_t> at_ms;
@@ -287,9 +288,12 @@ Result<api::Life> view_life(const PartitionAt& at, const api::LifeQuery& query, 
   add_choice(at, found, steps);
   add_batch(found, steps);
   const std::string log = storage::segment_file_name(found.segment.base, storage::kLogSuffix);
+  const bool is_local = !found.record.in_remote_storage;
   api::LifeStep& append =
       steps.add(api::LifeStage::append, true,
-                at.replicas.size() > 1
+                !is_local ? fmt::format("The leader of epoch {} assigned offset {}. The batch is at position {} of remote segment {}.",
+                                        found.batch.leader_epoch, query.offset, found.batch.position, found.segment.base)
+                : at.replicas.size() > 1
                     ? fmt::format("The leader of epoch {} assigned offset {}. This replica has the batch in {} at position {}.",
                                   found.batch.leader_epoch, query.offset, log, found.batch.position)
                     : fmt::format("The broker assigned offset {} and appended the batch to {} at position {}.", query.offset,
@@ -300,11 +304,17 @@ Result<api::Life> view_life(const PartitionAt& at, const api::LifeQuery& query, 
   fact(append, "segment", fmt::format("{}", found.segment.base), log);
   fact(append, "position", fmt::format("{}", found.batch.position), log);
   fact(append, "leader epoch", fmt::format("{}", found.batch.leader_epoch), "partitionLeaderEpoch");
-  TRY(add_index(at, found, steps));
-  add_durable(at, extent, found, steps);
+  if (is_local) {
+    TRY(add_index(at, found, steps));
+    add_durable(at, extent, found, steps);
+  }
   add_watermark(extent, found, steps);
   add_reads(at, found, steps);
-  add_end(at, extent, found, now, steps);
+  if (at.tier) {
+    for (api::LifeStep& step : tier_life_steps(at, extent, found, now)) life.steps.push_back(std::move(step));
+  } else {
+    add_end(at, extent, found, now, steps);
+  }
   return life;
 }
 

@@ -2,10 +2,12 @@
 #include <sys/resource.h>
 
 #include "inspector/engine_values.h"
+#include "inspector/tiers/tier_lookup.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/views.h"
 #include "storage/index/lookup_trace.h"
 #include "storage/log/retention.h"
+#include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::inspector {
 namespace {
@@ -36,9 +38,12 @@ Result<api::Lookup> view_lookup(const PartitionAt& at, const api::LookupQuery& q
   const MonotonicNs began = clock.monotonic();
   std::optional<Error> failed;
   std::optional<storage::FoundRecord> found_record;
-  if (query.offset) {
+  TRY(look_up_in_tier(at, answer));
+  if (answer.found) {
+    if (query.timestamp_ms) found_record = {Offset{*answer.found_offset}, TimestampMs{*answer.found_timestamp_ms}};
+  } else if (query.offset) {
     storage::ReadOptions read;
-    read.from = Offset{*query.offset};
+    read.from = answer.steps.empty() ? Offset{*query.offset} : at.log->tiering().local_start_offset();
     read.max_bytes = ByteCount{1};
     read.at_least_one_batch = true;
     read.limit = storage::ReadLimit::log_end;
@@ -74,14 +79,15 @@ Result<api::Lookup> view_lookup(const PartitionAt& at, const api::LookupQuery& q
                               found_record->offset, storage::describe_time(TimestampMs{*query.timestamp_ms}),
                               storage::describe_time(found_record->timestamp));
   } else {
+    const char* segment = answer.in_remote_storage ? "remote segment" : "segment";
     answer.found_offset = std::max(*query.offset, answer.batch_base.value_or(*query.offset));
-    answer.says = fmt::format("Offset {} is in the batch with offsets {} to {}, at position {} of segment {}.",
+    answer.says = fmt::format("Offset {} is in the batch with offsets {} to {}, at position {} of {} {}.",
                               *query.offset, answer.batch_base.value_or(-1), answer.batch_last.value_or(-1),
-                              answer.position.value_or(-1), answer.segment.value_or(-1));
+                              answer.position.value_or(-1), segment, answer.segment.value_or(-1));
     if (answer.batch_base && *answer.batch_base > *query.offset) {
       answer.says = fmt::format(
-          "Offset {} no longer exists. The next batch has offsets {} to {} and is at position {} of segment {}.",
-          *query.offset, *answer.batch_base, answer.batch_last.value_or(-1), answer.position.value_or(-1),
+          "Offset {} no longer exists. The next batch has offsets {} to {} and is at position {} of {} {}.",
+          *query.offset, *answer.batch_base, answer.batch_last.value_or(-1), answer.position.value_or(-1), segment,
           answer.segment.value_or(-1));
     }
   }

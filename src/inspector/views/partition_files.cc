@@ -10,6 +10,7 @@
 #include "datadir/internal_records.h"
 #include "datadir/rendering.h"
 #include "inspector/contents/record_decoder.h"
+#include "inspector/tiers/tier_at.h"
 #include "record/control_record.h"
 #include "record/legacy.h"
 #include "record/record_walk.h"
@@ -18,6 +19,7 @@
 #include "storage/index/index_check.h"
 #include "storage/index/index_search.h"
 #include "storage/log/retention.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
@@ -100,6 +102,12 @@ const SegmentAt* ExtentAt::find(Offset base) const {
   return found != nullptr && found->base == base ? found : nullptr;
 }
 
+Offset ExtentAt::local_start() const { return segments.empty() ? log_end : std::max(log_start, segments.front().base); }
+
+Offset local_start_now(const PartitionAt& at, const ExtentAt& extent) {
+  return at.log ? std::max(extent.local_start(), at.log->tiering().local_start_offset()) : extent.local_start();
+}
+
 Offset end_by_batches(const PartitionAt& at, const SegmentAt& last) {
   Offset end = last.base;
   const Result<OpenSegment> open = open_segment(at, last);
@@ -143,7 +151,7 @@ Result<ExtentAt> extent_of(const PartitionAt& at, const std::vector<io::Director
       extent.segments.push_back({*name.offset, *name.offset, false, nullptr});
     }
     if (!extent.segments.empty()) {
-      extent.log_start = extent.segments.front().base;
+      extent.log_start = at.tier ? at.tier->log_start : extent.segments.front().base;
       extent.segments.back().next = end_by_batches(at, extent.segments.back());
       extent.log_end = extent.segments.back().next;
     }
@@ -312,7 +320,7 @@ AbortedTransactions AbortedTransactions::around(const PartitionAt& at, const Ext
   constexpr std::size_t kMostEntries = 100'000;
   AbortedTransactions aborted;
   std::size_t entries = 0;
-  const SegmentAt* segment = extent.floor(from);
+  const SegmentAt* segment = extent.floor(std::max(from, extent.local_start()));
   if (segment == nullptr) return aborted;
   const SegmentAt* const behind = extent.segments.data() + extent.segments.size();
   for (int files = 0; segment != behind && files < kMostFiles && entries < kMostEntries; ++segment, ++files) {
@@ -413,6 +421,7 @@ api::LogRecord shown_record(const PartitionAt& at, const RecordInEntry& in_entry
   shown.timestamp_ms = record.timestamp.value;
   shown.kind = kind_of(record, place.control);
   shown.aborted = place.aborted;
+  shown.in_remote_storage = place.is_in_remote_storage;
   shown.segment = place.segment.value;
   shown.position = place.position.value;
   shown.index_in_batch = in_entry.index;

@@ -61,9 +61,17 @@ struct ExtentAt {
   // The segment that may hold `offset`, null when all lie above it.
   const SegmentAt* floor(Offset offset) const;
   const SegmentAt* find(Offset base) const;
+  // The first offset on the disk. Only in a tiered log is it above the log start.
+  Offset local_start() const;
 };
 // `names` are the entries of the directory when the caller has them. Errors: io, not_found.
 Result<ExtentAt> extent_of(const PartitionAt& at, const std::vector<io::DirectoryEntry>* names = nullptr);
+// The extent's local start, or the log's if local retention has raised it since.
+Offset local_start_now(const PartitionAt& at, const ExtentAt& extent);
+// Whether `offset` must be read from remote storage.
+inline bool is_only_in_tier(const PartitionAt& at, const ExtentAt& extent, Offset offset) {
+  return at.tier != nullptr && offset >= extent.log_start && offset < local_start_now(at, extent);
+}
 // Where the last segment ends, by its batches: what the index tells, and a walk over the headers from there on. Its base when nothing can
 // be read.
 Offset end_by_batches(const PartitionAt& at, const SegmentAt& last);
@@ -166,6 +174,7 @@ struct RecordPlace {
   FilePosition position;
   bool control = false;
   bool aborted = false;
+  bool is_in_remote_storage = false;
 };
 api::LogRecord shown_record(const PartitionAt& at, const RecordInEntry& record, const RecordPlace& place,
                             RecordDecoder* decoder = nullptr);

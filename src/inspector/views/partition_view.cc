@@ -19,6 +19,7 @@
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
 #include "storage/health/replica_health.h"
+#include "storage/log/tiering/remote_epochs.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/producer/producer_state.h"
@@ -116,6 +117,7 @@ std::string what_it_is(const PartitionAt& at, const NamedFile& file, api::FileKi
     case api::FileKind::other: break;
   }
   if (file.name == storage::kReplicaHealthFile) return "The faults of this replica, and the gaps that no replica can fill.";
+  if (file.name == storage::kRemoteEpochCheckpoint) return "The leader epochs of the records that are only in remote storage.";
   if (storage::is_odd(file.parsed))
     return "This looks like a segment file, but its name is not valid, so the broker ignores it.";
   return "Not part of the log. The broker ignores this file.";
@@ -290,7 +292,7 @@ void add_committed(const PartitionAt& at, const ExtentAt& extent, api::Partition
   constexpr ByteCount kMostRead{4 * MiB};
   const auto has_marker = [](const storage::ProducerEntry& producer) { return producer.coordinator_epoch >= 0; };
   if (at.is_live && extent.has_log && std::ranges::none_of(at.log->active_producers(), has_marker)) return;
-  const Offset from = std::max(extent.log_start, Offset{std::max(extent.log_end.value, kNewestOffsets) - kNewestOffsets});
+  const Offset from = std::max(extent.local_start(), Offset{std::max(extent.log_end.value, kNewestOffsets) - kNewestOffsets});
   std::map<std::int64_t, Offset> begun;
   // Until a producer's first marker, its transaction may have begun before `from`.
   std::set<std::int64_t> marked;
@@ -322,7 +324,7 @@ void add_checkpoints(const PartitionAt& at, api::Partition& answer) {
        "Every record below this offset had been flushed to disk. After a crash, the broker checks the log from here "
        "onward."},
       {storage::kLogStartCheckpoint,
-       "The log start offset, if it differs from the first segment's base offset (after DeleteRecords, for example)."},
+       "The log start offset, if it differs from the first segment's base offset (after DeleteRecords, or in a tiered log)."},
       {storage::kReplicationCheckpoint,
        "The high watermark when the file was written. Consumers can read the records below it."},
       {storage::kCleanerCheckpoint, "The cleaner has compacted the log up to this offset."},
@@ -466,13 +468,16 @@ void add_groups(const PartitionAt& at, const ExtentAt& extent, api::Partition& a
 
 std::string sentence(const PartitionAt& at, const ExtentAt& extent, const api::Partition& answer) {
   const std::int64_t records = record::subtract_wrapping(extent.log_end.value, extent.log_start.value);
-  std::string text = fmt::format("{} offset{}, from {} to {}: {} in {} segment{}", records, records == 1 ? "" : "s", extent.log_start,
-                                 extent.log_end.value - 1, size_words({answer.size_bytes}), answer.segments_total,
+  std::string text = fmt::format("{} offset{}, from {} to {}: {} in {} {}segment{}", records, records == 1 ? "" : "s", extent.log_start,
+                                 extent.log_end.value - 1, size_words({answer.size_bytes}), answer.segments_total, at.tier ? "local " : "",
                                  answer.segments_total == 1 ? "" : "s");
   if (records == 0) {
     text = fmt::format("The log is empty. The next record will get offset {}", extent.log_end);
   } else if (extent.high_watermark < extent.log_end) {
     text += fmt::format(". Consumers can read below offset {}", extent.high_watermark);
+  }
+  if (at.tier && extent.log_start < extent.local_start()) {
+    text += fmt::format(". The offsets below {} are only in remote storage", extent.local_start());
   }
   if (extent.last_stable < extent.high_watermark) {
     text += fmt::format(". A transaction that starts at offset {} is still open", extent.last_stable);
@@ -522,6 +527,7 @@ Result<api::Partition> view_partition(const PartitionAt& at, const api::Partitio
   if (at.topic_id) answer.topic_id = at.topic_id->to_string();
   answer.partition = at.partition.partition.value;
   answer.state = at.state;
+  answer.tiered = at.tier != nullptr;
   answer.directory = at.directory;
   if (at.leader) answer.leader = *at.leader;
   if (at.leader_epoch) answer.leader_epoch = *at.leader_epoch;
@@ -540,7 +546,7 @@ Result<api::Partition> view_partition(const PartitionAt& at, const api::Partitio
 
   const auto [from, end] = window_of_segments(extent, query);
   answer.segments_before = static_cast<std::int64_t>(from);
-  const JudgedSegments judged = judge_segments(at, extent, sizes, storage::RetentionLimits::of(at.config), now, from, end);
+  const JudgedSegments judged = judge_segments(at, extent, sizes, at.config, now, from, end);
   for (std::size_t i = from; i < end && i - from < judged.verdicts.size(); ++i) {
     answer.segments.push_back(segment_row(at, extent.segments[i], judged, judged.verdicts[i - from], now));
   }

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "inspector/tiers/tier_life.h"
+
 namespace cordwood::inspector {
 
 Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset from, Offset end, ByteCount most_bytes,
@@ -23,6 +25,7 @@ Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset
     if (++opened > 1000) return walk;
     const Result<OpenSegment> open = open_segment(at, *segment);
     if (!open && open.error().code != Errc::not_found) return open.error();
+    if (!open && is_only_in_tier(at, extent, std::max(segment->base, walk.next))) return walk;
     if (!open) {
       note(open.error().message());
       continue;
@@ -79,6 +82,23 @@ Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset
   return walk;
 }
 
+Result<void> find_in_batch(const PartitionAt& at, BytesView bytes, const storage::BatchInfo& batch, const RecordPlace& place,
+                           Offset offset, RecordDecoder& decoder, std::optional<FoundLogRecord>& found) {
+  return each_record(at, bytes, batch.magic, [&](const RecordInEntry& record) {
+    if (record.record.offset < offset) return record::Walk::go_on;
+    if (record.record.offset == offset) {
+      found.emplace();
+      found->record = shown_record(at, record, place, &decoder);
+      found->batch = batch;
+      if (batch.magic >= 2) found->header = record::BatchView(bytes).header();
+      found->aborted = place.aborted;
+      if (record.record.key) found->key = to_vector(*record.record.key);
+      found->has_value = record.record.value.has_value();
+    }
+    return record::Walk::stop;
+  });
+}
+
 Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& extent, Offset offset, RecordDecoder& decoder) {
   if (offset < Offset{0}) return Error{Errc::invalid, "offset: must be 0 or more"};
   if (offset < extent.log_start) {
@@ -90,26 +110,15 @@ Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& ex
     return Error{Errc::not_found,
                  fmt::format("Offset {} has not been written yet. The log ends at {}.", offset, extent.log_end)};
   }
+  if (is_only_in_tier(at, extent, offset)) return find_tier_record(at, offset, decoder);
   std::optional<FoundLogRecord> found;
   std::string why;
   const EntryWalk walk = TRY(walk_log(at, extent, offset, next(offset), ByteCount{64 * MiB}, [&](const EntryAt& entry) {
     if (entry.info.magic >= 2 && entry.info.base_offset > offset) return record::Walk::stop;
     RecordPlace place{entry.open.at.base, entry.info.position, entry.header && entry.header->is_control(), false};
     if (entry.header) place.aborted = AbortedTransactions::around(at, extent, offset, next(offset)).covers(*entry.header);
-    const auto walked = each_record(at, entry.bytes, entry.info.magic, [&](const RecordInEntry& record) {
-      if (record.record.offset < offset) return record::Walk::go_on;
-      if (record.record.offset == offset) {
-        found.emplace();
-        found->record = shown_record(at, record, place, &decoder);
-        found->batch = entry.info;
-        found->header = entry.header;
-        found->segment = entry.open.at;
-        found->aborted = place.aborted;
-        if (record.record.key) found->key = to_vector(*record.record.key);
-        found->has_value = record.record.value.has_value();
-      }
-      return record::Walk::stop;
-    });
+    const auto walked = find_in_batch(at, entry.bytes, entry.info, place, offset, decoder, found);
+    if (found) found->segment = entry.open.at;
     if (!walked && !found) why = walked.error().message();
     return record::Walk::stop;
   }));
@@ -117,6 +126,8 @@ Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& ex
     found->problem = walk.problem;
     return std::move(*found);
   }
+  // Local retention may have deleted the segment during the walk.
+  if (is_only_in_tier(at, extent, offset)) return find_tier_record(at, offset, decoder);
   if (why.empty()) why = walk.problem;
   if (!why.empty()) return Error{Errc::not_found, fmt::format("Offset {} cannot be read: {}.", offset, why)};
   return Error{Errc::not_found,

@@ -25,7 +25,7 @@ struct EntryWalk {
 };
 
 // Calls `visit` for each entry that reaches into [from, end), ascending, as long as no more than `most_bytes` were read. What is
-// damaged is passed over to the next segment. Errors: io.
+// damaged is passed over to the next segment. It reads only local segments, and stops at one that has just become remote. Errors: io.
 Result<EntryWalk> walk_log(const PartitionAt& at, const ExtentAt& extent, Offset from, Offset end, ByteCount most_bytes,
                            const std::function<record::Walk(const EntryAt&)>& visit);
 
@@ -41,5 +41,8 @@ struct FoundLogRecord {
   std::string problem;  // of its batch; empty where there is none
 };
 Result<FoundLogRecord> find_log_record(const PartitionAt& at, const ExtentAt& extent, Offset offset, RecordDecoder& decoder);
+// Sets `found`, except for its `segment`, if the batch has the record. Errors: those of each_record().
+Result<void> find_in_batch(const PartitionAt& at, BytesView bytes, const storage::BatchInfo& batch, const RecordPlace& place,
+                           Offset offset, RecordDecoder& decoder, std::optional<FoundLogRecord>& found);
 
 }  // namespace cordwood::inspector

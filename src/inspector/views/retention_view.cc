@@ -7,11 +7,13 @@
 #include "broker/metadata/topic_name.h"
 #include "inspector/sentences.h"
 #include "inspector/sources/settings_text.h"
+#include "inspector/tiers/tier_retention.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/retention_walk.h"
 #include "inspector/views/views.h"
 #include "datadir/rendering.h"
 #include "storage/directory_files.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {
@@ -54,15 +56,15 @@ std::string limit_words(const char* name, const std::string& value, storage::Set
 }
 
 std::string time_limit_words(const storage::RetentionLimits& limits, const WhatIf& what_if) {
-  if (limits.retention_ms < DurationMs{0})
-    return limit_words("retention.ms", "unlimited", limits.retention_ms_source, what_if.retention_ms);
-  return limit_words("retention.ms", duration_words(limits.retention_ms), limits.retention_ms_source, what_if.retention_ms);
+  return limit_words(limits.has_local_ms ? "local.retention.ms" : "retention.ms",
+                     limits.retention_ms < DurationMs{0} ? "unlimited" : duration_words(limits.retention_ms),
+                     limits.retention_ms_source, what_if.retention_ms && !limits.has_local_ms);
 }
 
 std::string size_limit_words(const storage::RetentionLimits& limits, const WhatIf& what_if) {
-  if (limits.retention_bytes < ByteCount{0})
-    return limit_words("retention.bytes", "unlimited", limits.retention_bytes_source, what_if.retention_bytes);
-  return limit_words("retention.bytes", size_words(limits.retention_bytes), limits.retention_bytes_source, what_if.retention_bytes);
+  return limit_words(limits.has_local_bytes ? "local.retention.bytes" : "retention.bytes",
+                     limits.retention_bytes < ByteCount{0} ? "unlimited" : size_words(limits.retention_bytes),
+                     limits.retention_bytes_source, what_if.retention_bytes && !limits.has_local_bytes);
 }
 
 std::string age_words(const storage::RetentionVerdict& verdict, TimestampMs now) {
@@ -87,7 +89,7 @@ std::string when_words(const storage::RetentionVerdict& verdict, TimestampMs now
     text += fmt::format("once {}the log has grown by another {}", verdict.segment.active ? "it has rolled and " : "",
                         size_words(*verdict.goes_after));
   }
-  return text.empty() ? text : fmt::format(" It will be deleted {}.", text);
+  return text.empty() ? text : fmt::format(" It will be deleted {}{}.", text, verdict.limits.is_local ? ", if it has been copied by then" : "");
 }
 
 // The largest timestamp by the last entry of the time index, where no log knows it; else the file's time. Errors: io.
@@ -158,6 +160,10 @@ std::string JudgedSegments::says(const storage::RetentionVerdict& verdict, Times
           storage::to_string(verdict.rule), verdict.high_watermark);
     case storage::RetentionHold::empty:
       return "This segment is kept: it is empty, and new records will be appended to it.";
+    case storage::RetentionHold::not_uploaded:
+      return fmt::format("This segment is kept: it exceeds the local limit, but it {}.",
+                         verdict.segment.active ? "must roll and be copied to remote storage first"
+                                                : "has not been copied to remote storage yet");
     case storage::RetentionHold::none: break;
   }
   return "This segment is kept.";
@@ -178,11 +184,15 @@ std::vector<ByteCount> sizes_of(const PartitionAt& at, const ExtentAt& extent) {
 }
 
 JudgedSegments judge_segments(const PartitionAt& at, const ExtentAt& extent, const std::vector<ByteCount>& sizes,
-                              const storage::RetentionLimits& limits, TimestampMs now, std::size_t from, std::size_t end) {
+                              const storage::LogConfig& config, TimestampMs now, std::size_t from, std::size_t end) {
   JudgedSegments judged;
   ByteCount total{0};
   for (const ByteCount size : sizes) total += size;
+  storage::RetentionLimits limits = storage::RetentionLimits::of(config);
+  // A log that is tiered only by its files keeps its log start.
+  if (at.tier && at.log && !at.log->config().remote_storage_enable) limits.is_local = true;
   storage::RetentionWalk walk(limits, extent.log_start, extent.high_watermark, total, now);
+  if (const auto highest = at.log ? at.log->tiering().highest_remote_offset() : std::nullopt) walk.set_uploaded_end(next(*highest));
   int reads = 0;
   for (std::size_t i = 0; i < extent.segments.size() && i < sizes.size(); ++i) {
     const SegmentAt& segment = extent.segments[i];
@@ -263,7 +273,7 @@ Result<api::Retention> view_retention(const PartitionAt& at, const api::Retentio
       setting("cleanup.policy", cleanup_policy_of(config), config.cleanup_policy_source, query.cleanup_policy.has_value());
   const std::vector<ByteCount> sizes = sizes_of(at, extent);
   const JudgedSegments judged =
-      judge_segments(at, extent, sizes, storage::RetentionLimits::of(config), now, 0, kMostVerdicts);
+      judge_segments(at, extent, sizes, config, now, 0, kMostVerdicts);
   for (const storage::RetentionVerdict& verdict : judged.verdicts) {
     answer.verdicts.push_back(shown_verdict(verdict, judged.says(verdict, now, what_if)));
   }
@@ -274,11 +284,17 @@ Result<api::Retention> view_retention(const PartitionAt& at, const api::Retentio
   const char* check =
       answer.what_if ? "With these values, a retention check would delete" : "The next retention check will delete";
   answer.says = judged.goes_segments == 0
-                    ? fmt::format("{} nothing.", check)
-                    : fmt::format("{} {} of {} segment{} ({}, {}).", check, judged.goes_segments, total,
+                    ? fmt::format("{} {}.", check, at.tier ? "no local segment" : "nothing")
+                    : fmt::format("{} {} of {} {}segment{} ({}, {}).", check, judged.goes_segments, total, at.tier ? "local " : "",
                                   total == 1 ? "" : "s", size_words(judged.goes_bytes),
                                   offline::counted(judged.goes_records, "offset"));
   answer.says += fmt::format(" The broker checks every {}.", duration_words(at.retention_check_interval));
+  if (at.tier) {
+    const bool keeps_records = judged.goes_segments == 0 || judged.verdicts.front().limits.is_local;
+    if (keeps_records && judged.goes_segments > 0) answer.says += " Their records stay readable from remote storage.";
+    const Offset log_start = keeps_records ? extent.log_start : extent.segments[judged.goes_segments - 1].next;
+    answer.tiered = view_tiered_retention(at, config, std::max(log_start, extent.log_start), now);
+  }
   if (at.partition.topic == kClusterMetadata) {
     answer.says =
         "These rules do not apply to the metadata log. Its segments are deleted once a retained snapshot covers all of "

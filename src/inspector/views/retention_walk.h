@@ -33,10 +33,10 @@ struct JudgedSegments {
 };
 
 // Segments whose largest timestamp is not known are looked at in their files, at most so many a call. `sizes` go with the
-// extent's segments.
+// extent's segments. The local limits apply if `config` uploads segments.
 inline constexpr int kMostTimestampsRead = 4000;
 JudgedSegments judge_segments(const PartitionAt& at, const ExtentAt& extent, const std::vector<ByteCount>& sizes,
-                              const storage::RetentionLimits& limits, TimestampMs now, std::size_t from, std::size_t end);
+                              const storage::LogConfig& config, TimestampMs now, std::size_t from, std::size_t end);
 
 // Of every segment of the extent, by the log or by a look at the file.
 std::vector<ByteCount> sizes_of(const PartitionAt& at, const ExtentAt& extent);

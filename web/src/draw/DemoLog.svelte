@@ -47,7 +47,9 @@
 
   const points = $derived.by(() => {
     const list: { name: string; value: string; from: string; group: boolean }[] = [
-      { name: 'log start', value: log.log_start, from: 'the oldest offset that consumers can read', group: false },
+      log.tiers === null
+        ? { name: 'log start', value: log.log_start, from: 'the oldest offset that consumers can read', group: false }
+        : { name: 'local start', value: log.tiers.local_start, from: 'the first offset on the disk', group: false },
       {
         name: 'high watermark',
         value: log.high_watermark,

@@ -1,22 +1,28 @@
 <script lang="ts">
   // What the colours and signs of a drawing mean.
-  import { grammar, type Kind } from '../lib/grammar';
+  import { grammar, isPatterned, type Kind } from '../lib/grammar';
   import Patterns from './Patterns.svelte';
 
-  const { kinds }: { kinds: readonly Kind[] } = $props();
+  interface Props {
+    kinds: readonly Kind[];
+    /** For a drawing in which a sign has a meaning of its own. */
+    words?: Partial<Record<Kind, { label: string; says: string }>>;
+  }
+  const { kinds, words = {} }: Props = $props();
   const id = $props.id();
 </script>
 
 <ul class="legend" aria-label="Legend">
   {#each kinds as kind (kind)}
-    <li title={grammar[kind].says}>
+    {@const { label, says } = words[kind] ?? grammar[kind]}
+    <li title={says}>
       <svg width="22" height="12" aria-hidden="true">
         <Patterns {id} />
         {#if kind === 'deleted'}
           <rect x="0.5" y="0.5" width="21" height="11" fill="none" stroke="var(--deleted-ink)" stroke-dasharray="3 2" />
         {:else}
           <rect width="22" height="12" fill="var(--{kind})" />
-          {#if kind !== 'active' && kind !== 'closed'}<rect width="22" height="12" fill="url(#{id}-{kind})" />{/if}
+          {#if isPatterned(kind)}<rect width="22" height="12" fill="url(#{id}-{kind})" />{/if}
           {#if kind === 'active'}<path
               d="M15 2L19 6L15 10"
               stroke="var(--ground)"
@@ -25,7 +31,7 @@
             />{/if}
         {/if}
       </svg>
-      {grammar[kind].label}
+      {label}
     </li>
   {/each}
 </ul>

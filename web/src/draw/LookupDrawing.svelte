@@ -46,6 +46,8 @@
     scan: 'scan',
     records: 'records',
     answer: 'result',
+    catalog: 'remote segment',
+    download: 'download',
   };
   // Within its own index, which probe a step is.
   const probeNumber = (step: api.LookupStep): number | null =>
@@ -53,14 +55,14 @@
 </script>
 
 <div class="lookup">
-  <SegmentStrip
-    {segments}
-    chosen={lookup.segment}
-    {marks}
-    {...address === undefined ? {} : { address }}
-    height={30}
-    label="Segments, with the searched segment and the result marked"
-  />
+  {#if !lookup.in_remote_storage}<SegmentStrip
+      {segments}
+      chosen={lookup.segment}
+      {marks}
+      {...address === undefined ? {} : { address }}
+      height={30}
+      label="Segments, with the searched segment and the result marked"
+    />{/if}
   {#if timeProbes.length > 0}
     <figure>
       <figcaption>

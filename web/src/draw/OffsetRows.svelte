@@ -2,23 +2,12 @@
   // One axis of offsets and, on it, named numbers and rows of spans: epochs, transactions, groups, damage.
   import { offset } from '../lib/format';
   import { gradually } from '../lib/gradually.svelte';
+  import { isPatterned } from '../lib/grammar';
   import { axisOf, offsetTicks, shareOf } from './offsets';
   import Patterns from './Patterns.svelte';
+  import type { Point, RowSpan } from './rowSpans';
   import { layoutLabels, textWidth } from './strip';
 
-  export interface Point {
-    name: string;
-    value: string;
-    from: string;
-  }
-  export interface RowSpan {
-    first: string;
-    /** Exclusive; null: open, up to the end of the axis. */
-    end: string | null;
-    look: 'closed' | 'active' | 'aborted' | 'control' | 'damaged' | 'group' | 'going';
-    text: string;
-    from: string;
-  }
   interface Props {
     points: readonly Point[];
     rows: readonly { name: string; spans: readonly RowSpan[] }[];
@@ -122,7 +111,7 @@
               <path d="M{from} {y}l6 8l-6 8l-6 -8z" fill="var(--ink)" />
             {:else}
               <rect x={from} {y} width={Math.max(to - from - 1, 2)} height="15" fill="var(--{span.look})" />
-              {#if span.look !== 'closed' && span.look !== 'active'}
+              {#if isPatterned(span.look)}
                 <rect x={from} {y} width={Math.max(to - from - 1, 2)} height="15" fill="url(#{id}-{span.look})" />
               {/if}
               {#if span.look === 'damaged'}<path

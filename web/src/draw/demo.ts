@@ -199,9 +199,12 @@ export function changesOf(before: DemoStep | null, now: DemoStep): Change {
     for (const segment of old.segments)
       if (!log.segments.some((one) => one.base === segment.base))
         change.lines.push(`${name}segment ${segment.base} was removed`);
-    if (gone > 0) change.lines.push(`${name}${plural(gone, 'record')} removed`);
+    if (gone > 0)
+      change.lines.push(`${name}${plural(gone, 'record')} removed${log.tiers === null ? '' : ' from the disk'}`);
     for (const [what, a, b] of [
       ['log start', old.log_start, log.log_start],
+      ['local start', old.tiers?.local_start ?? null, log.tiers?.local_start ?? null],
+      ['highest remote offset', old.tiers?.highest_remote ?? null, log.tiers?.highest_remote ?? null],
       ['high watermark', old.high_watermark, log.high_watermark],
       ['last stable offset', old.last_stable, log.last_stable],
       ['log end', old.log_end, log.log_end],

@@ -536,6 +536,8 @@ export interface TopicRow {
   remote_partitions: number;
   /** partitions whose leader could not be asked, or that a directory lacks; unless it is 0, `records` is a lower bound */
   uncounted_partitions: number;
+  /** the size of the copies that this broker's replicas have in remote storage; null unless the topic is tiered, or while it is unknown */
+  remote_storage_bytes: number | null;
 }
 
 export interface Setting {
@@ -618,6 +620,8 @@ export interface PartitionRow {
   offsets_from: number | null;
   /** why that leader could not be asked; the offsets are then those of the local replica, or unknown if `log_end` is null */
   offsets_problem: string | null;
+  /** the size of its copied segments; null unless it is tiered, or while it is unknown */
+  remote_storage_bytes: number | null;
 }
 
 export type FileKind =
@@ -828,6 +832,8 @@ export interface Partition {
   says: string;
   /** its state, last scrub and repairs; in directory mode, null unless it is marked */
   integrity: ReplicaIntegrity | null;
+  /** whether it uses remote storage; `segments`, `size_bytes` and `files` cover only the local log, and the route `tiers` has the rest */
+  tiered: boolean;
 }
 
 /** A cell is one batch, or several adjacent batches if the range has more than `max_cells`. All lists have one entry per cell. */
@@ -962,6 +968,8 @@ export interface LogRecord {
   partition_of_key: number | null;
   /** whether it was fetched from another broker, so that its place in the files is unknown and the routes `batch` and `life` may not find it */
   remote: boolean;
+  /** whether it was read from remote storage; `segment` and `position` then refer to a remote segment, which the route `batch` does not show */
+  in_remote_storage: boolean;
 }
 
 export interface Field {
@@ -1075,6 +1083,118 @@ export interface RecordPage {
   incomplete: boolean;
 }
 
+export type LocalTierState =
+  | 'copied' // remote storage has all of its records
+  | 'waiting' // it is closed, but has not been copied yet
+  | 'active'; // new records are appended to it
+
+/** Adjacent local segments in the same state. */
+export interface LocalSpan {
+  /** the first offset */
+  base: Long;
+  /** the offset after the last */
+  next: Long;
+  /** the number of segments */
+  segments: number;
+  /** the total size of their .log files */
+  size_bytes: number;
+  /** their state */
+  state: LocalTierState;
+  /** why the first of them is still on this broker's disk */
+  says: string;
+}
+
+export type RemoteTierState =
+  | 'uploading' // COPY_SEGMENT_STARTED: the upload is running, or was cut short
+  | 'copied' // COPY_SEGMENT_FINISHED: it can be read
+  | 'abandoned' // COPY_SEGMENT_FINISHED, but it does not fit this replica's leader epochs or log end, so it is not read
+  | 'deleting'; // DELETE_SEGMENT_STARTED: its objects are being removed
+
+/** One remote segment, or a run of them in the same state if there are too many to draw. */
+export interface RemoteSpan {
+  /** the first offset */
+  base: Long;
+  /** the offset after the last */
+  next: Long;
+  /** the number of segments */
+  segments: number;
+  /** their total size, before any compression or encryption */
+  size_bytes: number;
+  /** their state */
+  state: RemoteTierState;
+  /** whether they share offsets with another segment that is `copied`, as after a change of leader */
+  overlaps: boolean;
+}
+
+export interface Tiers {
+  /** the URL of the store; null if no store is configured */
+  store: string | null;
+  /** why the remote segments are unknown or cannot be read, for example while their metadata is loading */
+  problem: string | null;
+  /** the log start offset */
+  log_start: Long;
+  /** the first offset on this broker's disk */
+  local_start: Long;
+  /** the last offset that has been copied; null if none has, or if it is unknown */
+  highest_remote: Long | null;
+  /** the log end offset */
+  log_end: Long;
+  /** the number of local segments */
+  local_segments: number;
+  /** their total size */
+  local_bytes: number;
+  /** the number of remote segments in the state `copied`; null if it is unknown */
+  remote_segments: number | null;
+  /** their total size */
+  remote_bytes: number | null;
+  /** the closed local segments that have not been copied; null if it is unknown */
+  lag_segments: number | null;
+  /** their total size */
+  lag_bytes: number | null;
+  /** why the last upload or remote deletion failed; only the leader knows */
+  last_error: string | null;
+  /** when it failed */
+  last_error_ms: number | null;
+  /** the local segments, oldest first, in at most about 100 spans */
+  local: LocalSpan[];
+  /** the remote segments, in at most about 100 spans for each state and value of `overlaps` */
+  remote: RemoteSpan[];
+  /** the older remote segments that `newest` has left out of `remote` */
+  omitted_segments: number;
+  /** a summary */
+  says: string;
+}
+
+export interface RemoteSegmentRow {
+  /** the segment's uuid, which is part of the names of its objects */
+  id: string;
+  /** its first offset */
+  base: Long;
+  /** the offset after its last record */
+  next: Long;
+  /** the size of its .log file, before any compression or encryption */
+  size_bytes: number;
+  /** the current state */
+  state: RemoteTierState;
+  /** the largest timestamp in it */
+  largest_timestamp_ms: number | null;
+  /** the leader epochs in it */
+  epochs: Epoch[];
+  /** the broker that last changed its state */
+  broker: number;
+  /** when it did */
+  changed_ms: number;
+}
+
+export interface RemoteSegmentPage {
+  /** the number of remote segments in all states */
+  total: number;
+  /** the requested page, newest first */
+  rows: RemoteSegmentRow[];
+  /** the `from` of the next page; null on the last page */
+  next: number | null;
+}
+
 /** The bytes around the first occurrence of the text that was searched for. */
 export interface Excerpt {
   /** key, value or header */
@@ -1168,7 +1288,9 @@ export type LookupStepKind =
   | 'start' // the start of the scan is chosen
   | 'scan' // batch headers are read in order
   | 'records' // the records of one batch are compared by timestamp
-  | 'answer'; // the result
+  | 'answer' // the result
+  | 'catalog' // a remote segment is chosen from the metadata in __remote_log_metadata
+  | 'download'; // an index or a part of a segment is read from remote storage
 
 export interface LookupStep {
   /** the kind of step */
@@ -1226,6 +1348,8 @@ export interface Lookup {
   page_faults: number | null;
   /** an explanation for people */
   says: string;
+  /** whether `segment` and `position` refer to a remote segment */
+  in_remote_storage: boolean;
 }
 
 export interface SegmentVerdict {
@@ -1247,6 +1371,24 @@ export interface SegmentVerdict {
   goes_at_ms: number | null;
   /** it will be deleted by size once this many more bytes are appended */
   goes_after_bytes: number | null;
+  /** an explanation for people */
+  says: string;
+}
+
+/** The two limits of a tiered partition. The local limits only free disk space, and the total limits delete records. */
+export interface TieredRetention {
+  /** the local age limit in effect; -1 means no limit */
+  local_retention_ms: Long;
+  /** the local size limit in effect; -1 means no limit */
+  local_retention_bytes: Long;
+  /** the size of the copied segments; null if it is unknown */
+  remote_bytes: number | null;
+  /** the remote segments to be deleted */
+  goes_segments: number;
+  /** their total size */
+  goes_bytes: number;
+  /** the log start offset afterwards; the records from there on stay readable */
+  new_log_start: Long;
   /** an explanation for people */
   says: string;
 }
@@ -1274,6 +1416,8 @@ export interface Retention {
   goes_records: Long;
   /** an explanation for people */
   says: string;
+  /** for a tiered partition, whose other fields describe only the local segments */
+  tiered: TieredRetention | null;
 }
 
 export interface CleanedSegment {
@@ -1382,6 +1526,8 @@ export type LifeStage =
   | 'replicate' // the followers fetch it; only in a partition with several replicas
   | 'high_watermark' // the high watermark passes the record
   | 'read' // a group reads it; there is one step per group
+  | 'upload' // its segment is copied to remote storage; only in a tiered partition
+  | 'local_delete' // local retention deletes the local copy; only in a tiered partition
   | 'end'; // retention or compaction removes it
 
 export interface Fact {
@@ -1986,6 +2132,8 @@ export interface SettingsPreview {
   unchecked_partitions: number;
   /** present if the change turns compaction on */
   compaction: CompactionEstimate | null;
+  /** the part of `deleted_bytes` that is in remote storage; a tiered partition counts no local segment that has a copy */
+  deleted_remote_bytes: number;
 }
 
 export interface OffsetReset {
@@ -2190,6 +2338,8 @@ export interface DemoLog {
   other_files: string[];
   /** which replica this log is; null in a demo with one broker */
   replica: DemoReplica | null;
+  /** its local and remote segments; null unless it is tiered */
+  tiers: Tiers | null;
 }
 
 export interface DemoGroup {
@@ -2479,6 +2629,34 @@ export interface RecordValueQuery {
 
 /** Downloads the exact bytes of a value, also from another broker. The status is 404 if it is null, and 409 if it is withheld or its batch is corrupt. */
 export const recordValueAddress = (query: RecordValueQuery): string => address('/api/v1/topics/{topic}/partitions/{partition}/records/{offset}/value', ['topic', 'partition', 'offset'], { ...query });
+
+export interface TiersQuery {
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+  /** put only this many of the newest remote segments into `remote` */
+  newest?: number;
+}
+
+/** Shows the local and remote segments of a tiered partition by offset. It does not contact the store. The status is 404 if the partition is not tiered. */
+export const tiers = (query: TiersQuery, signal?: AbortSignal): Promise<Tiers> =>
+  get<Tiers>(address('/api/v1/topics/{topic}/partitions/{partition}/tiers', ['topic', 'partition'], { ...query }), signal);
+
+export interface RemoteSegmentsQuery {
+  /** the topic's name */
+  topic: string;
+  /** the partition number */
+  partition: number;
+  /** the number of rows to skip */
+  from?: number;
+  /** the maximum number of rows, 1 to 500 (default 100) */
+  limit?: number;
+}
+
+/** Lists the remote segments of a tiered partition, as __remote_log_metadata describes them. The status is 409 while they are unknown. */
+export const remoteSegments = (query: RemoteSegmentsQuery, signal?: AbortSignal): Promise<RemoteSegmentPage> =>
+  get<RemoteSegmentPage>(address('/api/v1/topics/{topic}/partitions/{partition}/remote-segments', ['topic', 'partition'], { ...query }), signal);
 
 export interface SearchQuery {
   /** the topic's name */

@@ -1,13 +1,24 @@
 // The visual grammar: what has a colour of its own, with the second sign for those who see no colour.
 // Colours are the custom properties --NAME, --NAME-ink and --NAME-soft of styles/tokens.css.
 
-export type Kind = 'active' | 'closed' | 'going' | 'deleted' | 'tombstone' | 'control' | 'aborted' | 'damaged';
+export type Kind =
+  | 'active'
+  | 'closed'
+  | 'going'
+  | 'deleted'
+  | 'tombstone'
+  | 'control'
+  | 'aborted'
+  | 'damaged'
+  | 'uncopied'
+  | 'uploading'
+  | 'stored';
 
 export interface Sign {
   /** One word for labels. */
   label: string;
   /** How drawings fill it, besides the colour. */
-  pattern: 'solid' | 'open' | 'hatched' | 'outline' | 'crossed' | 'dotted' | 'struck' | 'jagged';
+  pattern: 'solid' | 'open' | 'hatched' | 'outline' | 'crossed' | 'dotted' | 'struck' | 'jagged' | 'barred' | 'rising';
   /** A path in a box of 12 by 12, drawn with stroke and no fill, for badges and for cells too small for a pattern. */
   path: string;
   says: string;
@@ -62,4 +73,25 @@ export const grammar: Readonly<Record<Kind, Sign>> = {
     path: 'M1 8L3.5 4L6 8L8.5 4L11 8',
     says: 'The bytes on disk differ from those that were written.',
   },
+  uncopied: {
+    label: 'not copied yet',
+    pattern: 'barred',
+    path: 'M2 3H10V9H2ZM4.7 3V9M7.3 3V9',
+    says: 'A closed segment that stays on the disk until it has been copied to remote storage.',
+  },
+  uploading: {
+    label: 'uploading',
+    pattern: 'rising',
+    path: 'M6 10.5V2M2.5 5.5L6 2L9.5 5.5',
+    says: 'Its upload is running or was cut short. It is not read.',
+  },
+  stored: {
+    label: 'remote storage',
+    pattern: 'solid',
+    path: 'M3.2 9.5A2.2 2.2 0 0 1 3 5.1A3 3 0 0 1 8.8 4.7A2.4 2.4 0 0 1 8.8 9.5Z',
+    says: 'It has been copied to remote storage, and can be read from there.',
+  },
 };
+
+/** Whether draw/Patterns.svelte has a pattern to lay over its colour. */
+export const isPatterned = (kind: Kind): boolean => !['solid', 'open', 'outline'].includes(grammar[kind].pattern);

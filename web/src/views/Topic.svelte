@@ -108,6 +108,8 @@
   );
   const records = $derived(rows.reduce((sum, row) => sum + recordsOf(row), 0n));
   const size = $derived(rows.reduce((sum, row) => sum + row.size_bytes, 0));
+  const isTiered = $derived(rows.some((row) => row.remote_storage_bytes !== null));
+  const stored = $derived(sumOf((row) => row.remote_storage_bytes));
   const bad = $derived(
     rows.filter((row) => row.problem !== null || !['online', 'future', 'remote'].includes(row.state)),
   );
@@ -151,7 +153,7 @@
             : 'Retention deletes nothing';
     const uncounted = rows.length - counted.length;
     const others = uncounted === 0 ? '' : ` The offsets of ${count(uncounted)} more are unknown.`;
-    return `${what}${space} ${bytes(size)}.${others} ${how}.`;
+    return `${what}${space} ${bytes(size)}${isTiered ? ` on disk and ${bytes(stored)} in remote storage` : ''}.${others} ${how}.`;
   });
 
   const replicaColumns = [
@@ -169,7 +171,7 @@
   ];
   // These make room for the columns above. The partition's own page has their numbers.
   const kLeftOutInCluster = ['line', 'segments', 'records'];
-  const kNeedFiles = ['size', 'segments', 'rate'];
+  const kNeedFiles = ['size', 'stored', 'segments', 'rate'];
 
   const columns = $derived(
     [
@@ -238,7 +240,26 @@
         wide: true,
         from: 'The log end minus the log start. A compacted partition may have fewer records.',
       },
-      { id: 'size', label: 'Size', width: '88px', number: true, sorts: true, from: 'The size of its .log files.' },
+      {
+        id: 'size',
+        label: isTiered ? 'Local size' : 'Size',
+        width: isTiered ? '100px' : '88px',
+        number: true,
+        sorts: true,
+        from: 'The size of its .log files.',
+      },
+      ...(isTiered
+        ? [
+            {
+              id: 'stored',
+              label: 'Remote size',
+              width: '100px',
+              number: true,
+              wide: true,
+              from: 'The size of its segments in remote storage.',
+            },
+          ]
+        : []),
       {
         id: 'segments',
         label: 'Segments',
@@ -321,9 +342,17 @@
         </dd>
       </div>
       <div>
-        <dt>size</dt>
+        <dt>{isTiered ? 'local size' : 'size'}</dt>
         <dd><From of="{exactBytes(size)} in .log files.">{bytes(size)}</From></dd>
       </div>
+      {#if isTiered}<div>
+          <dt>remote size</dt>
+          <dd>
+            <From of="{exactBytes(stored)} in remote storage. A segment can be both local and remote."
+              >{bytes(stored)}</From
+            >
+          </dd>
+        </div>{/if}
       <div>
         <dt>partitions</dt>
         <dd><From of="From the cluster metadata.">{count(rows.length)}</From></dd>
@@ -436,6 +465,7 @@
                 ? kUnknown
                 : `${compacted ? '≤ ' : ''}${count(recordsOf(row))}`}
             {:else if id === 'size'}{bytes(row.size_bytes)}
+            {:else if id === 'stored'}{bytes(row.remote_storage_bytes)}
             {:else if id === 'segments'}{count(row.segments)}
             {:else if id === 'rate'}<span
                 class:quiet={row.bytes_per_second === 0}

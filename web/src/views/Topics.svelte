@@ -79,6 +79,7 @@
     const first = list.row(0);
     if (search === '' && first !== undefined) hasOwnTopics = !first.internal;
   });
+  const hasTiered = $derived([...list.loaded()].some((row) => row.remote_storage_bytes !== null));
   const columns = $derived([
     {
       id: 'name',
@@ -105,13 +106,25 @@
     },
     {
       id: 'size',
-      label: 'Size',
+      label: hasTiered ? 'Local size' : 'Size',
       width: '150px',
       narrow: '86px',
       number: true,
       sorts: true,
       from: 'The size of its .log files. The bar compares it with the largest topic.',
     },
+    ...(hasTiered
+      ? [
+          {
+            id: 'stored',
+            label: 'Remote size',
+            width: '104px',
+            number: true,
+            wide: true,
+            from: 'The size of its segments in remote storage. A segment can be both local and remote.',
+          },
+        ]
+      : []),
     { id: 'policy', label: 'Cleanup', width: '120px', wide: true, from: 'The topic’s cleanup.policy.' },
     ...(isBroker
       ? [
@@ -160,7 +173,8 @@
     const scope = subject.inCluster
       ? ' Sizes are those of this broker’s replicas, and rates those of the partitions that it leads.'
       : '';
-    const held = `${plural(topicsTotal ?? 0, 'topic')} with ${plural(partitions, 'partition')} ${topicsTotal === 1 ? 'holds' : 'hold'} ${bytes(size)} in ${where}.${scope}`;
+    const tiers = hasTiered ? ' Tiered topics have more in remote storage.' : '';
+    const held = `${plural(topicsTotal ?? 0, 'topic')} with ${plural(partitions, 'partition')} ${topicsTotal === 1 ? 'holds' : 'hold'} ${bytes(size)} in ${where}.${tiers}${scope}`;
     return search === ''
       ? held
       : `${count(list.total ?? 0)} of ${plural(topicsTotal ?? 0, 'topic')} ${list.total === 1 ? 'matches' : 'match'} “${search}”.`;
@@ -251,6 +265,7 @@
                   style:width="{Math.min(100, (100 * now.size_bytes) / largest)}%"
                 ></span>{/if}</span
             >
+          {:else if id === 'stored'}{row.remote_storage_bytes === null ? '' : bytes(row.remote_storage_bytes)}
           {:else if id === 'policy'}{row.cleanup_policy}
           {:else if id === 'records_rate'}<span class:quiet={now.records_per_second === 0}
               >{perSecond(now.records_per_second)}</span

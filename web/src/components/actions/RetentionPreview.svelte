@@ -27,7 +27,9 @@
         preview.deleted_offsets,
         'offset',
       )}:
-      {bytes(preview.deleted_bytes)} of the topic’s {bytes(preview.total_bytes)}. This happens within
+      {bytes(preview.deleted_bytes)} of the topic’s {bytes(preview.total_bytes)}{preview.deleted_remote_bytes > 0
+        ? `, ${bytes(preview.deleted_remote_bytes)} of it in remote storage`
+        : ''}. This happens within
       {duration(preview.check_interval_ms)} and cannot be undone.
     </Note>
     <table>

@@ -2,7 +2,13 @@
 import type { Setting, SettingChange } from '../../lib/api';
 import { settingMeans } from '../../lib/format';
 
-const kRetentionSettings = ['retention.ms', 'retention.bytes', 'cleanup.policy'];
+const kRetentionSettings = [
+  'retention.ms',
+  'retention.bytes',
+  'cleanup.policy',
+  'remote.storage.enable',
+  'remote.log.delete.on.disable',
+];
 
 export const isRetentionSetting = (name: string): boolean => kRetentionSettings.includes(name);
 

@@ -6,6 +6,7 @@
   import DemoLog from '../../draw/DemoLog.svelte';
   import Legend from '../../draw/Legend.svelte';
   import LookupDrawing from '../../draw/LookupDrawing.svelte';
+  import TierDrawing from '../../draw/TierDrawing.svelte';
   import type * as api from '../../lib/api';
   import { exactBytes, offset, plural } from '../../lib/format';
   import type { Kind } from '../../lib/grammar';
@@ -78,6 +79,8 @@
       {#if source !== undefined}
         <div class="log">
           <h3>{logName(log)}{noteOn(log)}</h3>
+          {#if log.tiers !== null}<TierDrawing tiers={log.tiers} />
+            <h3 class="disk">On the broker’s disk</h3>{/if}
           <DemoLog
             {log}
             {source}
@@ -154,6 +157,9 @@
     display: grid;
     gap: 2px;
     min-width: 0;
+  }
+  .disk {
+    margin-top: 12px;
   }
   .under {
     display: flex;

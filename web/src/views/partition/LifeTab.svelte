@@ -27,6 +27,7 @@
   const passed = $derived(
     [
       shown.log_start,
+      shown.segments_before === 0 ? (shown.segments[0]?.base ?? null) : null,
       shown.recovery_point,
       shown.high_watermark,
       shown.last_stable,
@@ -65,6 +66,8 @@
     replicate: 'The followers fetch the batch',
     high_watermark: 'The high watermark passes the record',
     read: 'A group reads the record',
+    upload: 'The segment is copied to remote storage',
+    local_delete: 'The local copy is deleted',
     end: 'The record is deleted',
   };
   const beside = (by: bigint): string => {

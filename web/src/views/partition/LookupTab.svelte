@@ -27,7 +27,9 @@
   const to = (parameters: Record<string, string | number>): string => href(['topics', topic, partition], parameters);
   // In a long log the answer may lie in other segments than those at hand.
   const elsewhere = $derived(
-    shown.segments.some((one) => one.base === found?.segment) ? null : (found?.segment ?? null),
+    found?.in_remote_storage === true || shown.segments.some((one) => one.base === found?.segment)
+      ? null
+      : (found?.segment ?? null),
   );
   const others = loader((signal) =>
     elsewhere === null
@@ -35,7 +37,9 @@
       : api.partition({ topic, partition, segments_limit: kWindowSegments, segments_at: elsewhere }, signal),
   );
   const segments = $derived(elsewhere === null ? shown.segments : (others.value?.segments ?? []));
-  const segment = $derived(segments.find((one) => one.base === found?.segment) ?? null);
+  const segment = $derived(
+    found?.in_remote_storage === true ? null : (segments.find((one) => one.base === found?.segment) ?? null),
+  );
 
   let by = $state<'offset' | 'time'>(untrack(() => (wantedTime === null ? 'offset' : 'time')));
   let typed = $state(untrack(() => wantedOffset ?? ''));
@@ -105,7 +109,7 @@
     {/each}
     {#if shown.segments_before === 0 && shown.segments[0]?.largest_timestamp_ms}<a
         href={to({ tab: 'lookup', time: shown.segments[0].largest_timestamp_ms })}
-        >largest timestamp of the oldest segment</a
+        >largest timestamp of the oldest {shown.tiered ? 'local ' : ''}segment</a
       >{/if}
   </p>
   {#if answer.error !== null}<Problem error={answer.error} retry={() => answer.reload()} />{/if}
@@ -127,7 +131,13 @@
       </div>
       <div>
         <dt>reads</dt>
-        <dd><From of="File system reads and accesses to the memory-mapped index.">{count(found.reads)}</From></dd>
+        <dd>
+          <From
+            of={found.in_remote_storage
+              ? 'Reads of the remote segment and its indexes. A cache may have served them.'
+              : 'File system reads and accesses to the memory-mapped index.'}>{count(found.reads)}</From
+          >
+        </dd>
       </div>
       <div>
         <dt>time</dt>
@@ -143,7 +153,7 @@
       </div>
       {#if found.segment !== null}
         <div>
-          <dt>segment</dt>
+          <dt>{found.in_remote_storage ? 'remote segment' : 'segment'}</dt>
           <dd>
             <From of="The segment with the largest base offset at or below the offset.">{offset(found.segment)}</From>
           </dd>
@@ -153,9 +163,10 @@
         <div>
           <dt>batch at byte</dt>
           <dd>
-            <a href={to({ tab: 'batch', segment: found.segment ?? '', position: found.position })}
-              >{count(found.position)}</a
-            >
+            {#if found.in_remote_storage}{count(found.position)}{:else}<a
+                href={to({ tab: 'batch', segment: found.segment ?? '', position: found.position })}
+                >{count(found.position)}</a
+              >{/if}
           </dd>
         </div>
       {/if}

@@ -9,7 +9,8 @@
   import FaultNote from '../../components/integrity/FaultNote.svelte';
   import OpenTransactions from '../../components/OpenTransactions.svelte';
   import Legend from '../../draw/Legend.svelte';
-  import OffsetRows, { type Point, type RowSpan } from '../../draw/OffsetRows.svelte';
+  import OffsetRows from '../../draw/OffsetRows.svelte';
+  import type { Point, RowSpan } from '../../draw/rowSpans';
   import SegmentStrip from '../../draw/SegmentStrip.svelte';
   import { lanesOf } from '../../draw/strip';
   import type * as api from '../../lib/api';
@@ -30,6 +31,7 @@
   import { grammar, type Kind } from '../../lib/grammar';
   import { href } from '../../lib/router';
   import SegmentWindow from './SegmentWindow.svelte';
+  import TierSection from './TierSection.svelte';
 
   const { shown }: { shown: api.Partition } = $props();
 
@@ -69,7 +71,7 @@
   const rows = $derived.by(() => {
     const list: { name: string; spans: RowSpan[] }[] = [];
     list.push({
-      name: 'segments',
+      name: shown.tiered ? 'local segments' : 'segments',
       spans: shown.segments.map((one) => ({
         first: one.base,
         end: one.next,
@@ -199,9 +201,11 @@
   </section>
 {/if}
 
+{#if shown.tiered}<TierSection {shown} links />{/if}
+
 <section class="section" aria-labelledby="segments">
   <div class="section-head">
-    <h2 id="segments">Segments by size</h2>
+    <h2 id="segments">{shown.tiered ? 'Local segments' : 'Segments'} by size</h2>
     <span class="quiet">
       {plural(shown.segments_total, 'segment')}, {bytes(shown.size_bytes)}
     </span>

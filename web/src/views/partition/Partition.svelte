@@ -25,6 +25,7 @@
   import MapTab from './MapTab.svelte';
   import Overview from './Overview.svelte';
   import RecordsTab from './RecordsTab.svelte';
+  import RemoteTab from './RemoteTab.svelte';
   import ReplicasTab from './ReplicasTab.svelte';
   import RetentionTab from './RetentionTab.svelte';
   import WithoutFiles from './WithoutFiles.svelte';
@@ -96,6 +97,7 @@
     ['', 'Overview'],
     ['replicas', 'Replicas'],
     ['map', 'Segments'],
+    ['remote', 'Remote storage'],
     ['batch', 'Batch'],
     ['index', 'Index'],
     ['records', 'Records'],
@@ -104,13 +106,15 @@
     ['compaction', 'Compaction'],
     ['life', 'Life of a record'],
   ] as const;
-  const titles = $derived(allTitles.filter(([id]) => id !== 'replicas' || hasReplicas));
+  const titles = $derived(
+    allTitles.filter(([id]) => (id !== 'replicas' || hasReplicas) && (id !== 'remote' || shown?.tiered === true)),
+  );
   const now = $derived(titles.some(([id]) => id === tab) ? tab : '');
   // The log is held for repair, or is still loading. The other replicas show how that is going.
   const isClosed = $derived(hasReplicas && subject.isBroker && answer.error?.status === 409);
   const hasNoLogHere = $derived(isClosed || (hasReplicas && answer.error?.status === 404));
   const passedOver = $derived([
-    ...(now === tab || (tab === 'replicas' && subject.value === null)
+    ...(now === tab || (tab === 'replicas' && subject.value === null) || (tab === 'remote' && shown === null)
       ? []
       : [`There is no tab named “${tab}”, so the overview is shown.`]),
     ...(shown === null || !arrived ? [] : staleIn(shown, now, query)),
@@ -164,7 +168,7 @@
       >
       <div class="summary">
         <From
-          of="The offsets run from the log start offset to the last record. The size is the total of all .log files: {exactBytes(
+          of="The offsets run from the log start offset to the last record. The size is the total of this broker’s .log files: {exactBytes(
             shown.size_bytes,
           )}. Each .log file is one segment.">{shown.says}</From
         >
@@ -189,6 +193,8 @@
     <Overview {shown} />
   {:else if now === 'map'}
     <MapTab {shown} {query} reload={() => answer.reload()} />
+  {:else if now === 'remote'}
+    <RemoteTab {shown} />
   {:else if now === 'batch'}
     <BatchTab {shown} {query} />
   {:else if now === 'index'}

@@ -58,6 +58,7 @@
     {/if}
     {#if kind !== null}<Badge {kind} text={record.kind} />{/if}
     {#if record.aborted}<Badge kind="aborted" />{/if}
+    {#if record.in_remote_storage}<Badge kind="stored" from="The record was read from remote storage." />{/if}
     <span class="quiet" data-from="The batch's base timestamp plus the record's delta, or the log append time."
       >{time(record.timestamp_ms)}</span
     >
@@ -70,7 +71,9 @@
         >Java client’s default: partition {count(record.partition_of_key)}</span
       >{/if}
     {#if !record.remote}<span class="links">
-        {#if batch !== null}<a href={batch} aria-label="Batch of record {record.offset}">batch</a>{/if}
+        {#if batch !== null && !record.in_remote_storage}<a href={batch} aria-label="Batch of record {record.offset}"
+            >batch</a
+          >{/if}
         <a href={life} aria-label="Life of record {record.offset}">life of record</a>
       </span>{/if}
   </div>

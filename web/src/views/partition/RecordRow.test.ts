@@ -42,6 +42,7 @@ const recordOf = (key: Bytes, value: Bytes): LogRecord => ({
   headers: [{ key: 'h\u202e', value: null }],
   partition_of_key: 35,
   remote: false,
+  in_remote_storage: false,
 });
 const plain = { topic: 't', partition: 0, form: 'text', life: '/', batch: null, keyed: false } as const;
 
@@ -97,4 +98,12 @@ it('shows the bytes and the reason if decoding failed', () => {
 it('does not link a record of another broker to local files', () => {
   render(RecordRow, { ...plain, batch: '/b', record: { ...recordOf(bytesOf('k'), bytesOf('v')), remote: true } });
   expect(screen.queryAllByRole('link')).toEqual([]);
+});
+
+it('marks a record from remote storage, and links to its life but not to a local batch', () => {
+  const record = { ...recordOf(bytesOf('k'), bytesOf('v')), in_remote_storage: true };
+  const { container } = render(RecordRow, { ...plain, batch: '/b', record });
+  expect(container.textContent).toContain('remote storage');
+  expect(screen.queryByLabelText('Batch of record 0')).toBeNull();
+  expect(screen.getByLabelText('Life of record 0')).toBeTruthy();
 });

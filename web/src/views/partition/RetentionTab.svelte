@@ -72,7 +72,7 @@
   const kMostMs = 366 * 86_400_000;
   const kLeastBytes = 1024;
   // Of the first look, or the slider would creep as the log grows.
-  const mostBytes = untrack(() => Math.max(1024 * 1024, shown.size_bytes * 4));
+  const mostBytes = untrack(() => Math.max(1024 * 1024, shown.size_bytes * 4, shown.tiered ? 2 ** 44 : 0));
   // The last place of each slider is "no limit".
   const kSteps = 1000;
   /** An answer has no more. */
@@ -121,14 +121,15 @@
         ? clock.now
         : (shownNow?.now_ms ?? 0),
   );
-  const groups = $derived(lossesOf(shown.groups, shownNow?.verdicts ?? []));
+  const groups = $derived(lossesOf(shown.groups, shownNow?.verdicts ?? [], shownNow?.tiered ?? null));
+  const tiered = $derived(shownNow?.tiered ?? null);
   const losers = $derived(groups.filter((one) => one.lost > 0n).length);
-  const rules: Record<string, string> = {
+  const rules: Record<string, string> = $derived({
     none: 'kept',
     log_start: 'below log start',
-    size: 'retention.bytes',
-    time: 'retention.ms',
-  };
+    size: tiered === null ? 'retention.bytes' : 'local size limit',
+    time: tiered === null ? 'retention.ms' : 'local age limit',
+  });
   /** The columns beside it tell what becomes of the segment, and when: here is the reason alone. */
   const whyOf = (one: api.SegmentVerdict): string => {
     const why = one.says
@@ -159,7 +160,7 @@
     <Legend kinds={['active', 'closed', 'going']} />
     <dl class="facts">
       <div>
-        <dt>deleted at the next check</dt>
+        <dt>deleted {tiered === null ? '' : 'locally '}at the next check</dt>
         <dd>
           <From of="Computed by the same code that the broker uses for retention."
             >{plural(shownNow.goes_segments, 'segment')}</From
@@ -194,6 +195,39 @@
       {/each}
     </dl>
   </section>
+
+  {#if tiered !== null}
+    <section class="section" aria-labelledby="remote-retention">
+      <h2 id="remote-retention">In remote storage</h2>
+      <Sentence text={tiered.says} />
+      <dl class="facts">
+        <div>
+          <dt>remote size</dt>
+          <dd><From of="The size of the copied segments.">{bytes(tiered.remote_bytes)}</From></dd>
+        </div>
+        <div>
+          <dt>deleted remotely</dt>
+          <dd>
+            <From of="Computed by the same code that the leader uses for remote retention."
+              >{plural(tiered.goes_segments, 'segment')}, {bytes(tiered.goes_bytes)}</From
+            >
+          </dd>
+        </div>
+        <div>
+          <dt>log start afterwards</dt>
+          <dd><From of="The records from this offset on stay readable.">{offset(tiered.new_log_start)}</From></dd>
+        </div>
+        {#each [['local.retention.ms', tiered.local_retention_ms], ['local.retention.bytes', tiered.local_retention_bytes]] as const as [name, value] (name)}
+          <div>
+            <dt>{name} in effect</dt>
+            <dd>
+              <From of="It limits only the copy on the broker’s disk.">{settingMeans(name, value) ?? value}</From>
+            </dd>
+          </div>
+        {/each}
+      </dl>
+    </section>
+  {/if}
 
   {#if sections.made >= 1}
     <section class="section" aria-labelledby="what-if">
@@ -306,7 +340,7 @@
 
   {#if sections.made >= 2}
     <section class="section" aria-labelledby="verdicts">
-      <h2 id="verdicts">Segment by segment</h2>
+      <h2 id="verdicts">{tiered === null ? 'Segment by segment' : 'Local segments, one by one'}</h2>
       <Table
         label="Retention by segment"
         columns={[

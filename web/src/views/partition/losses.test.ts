@@ -36,6 +36,16 @@ describe('what groups lose to retention', () => {
     expect(found[3]?.goesAtMs).toBe(5000);
     expect(found[2]?.goesAtMs).toBeNull();
   });
+  it('is what remote retention deletes in a tiered partition, and no local segment', () => {
+    const limits = { local_retention_ms: '1', local_retention_bytes: '-1', remote_bytes: 0, says: '' };
+    const tiered = { ...limits, goes_segments: 1, goes_bytes: 100, new_log_start: '6' };
+    const found = lossesOf([at('slow', 4), at('local', 15), at('within', 25)], verdicts, tiered);
+    expect(found.map((one) => [one.lost, one.goesAtMs])).toEqual([
+      [2n, null],
+      [0n, null],
+      [0n, null],
+    ]);
+  });
   it('is nothing where all stays', () => {
     expect(lossesOf([at('slow', 4)], [verdict(0, 10, false)])[0]?.lost).toBe(0n);
     expect(lossesOf([at('slow', 4)], [])[0]?.lost).toBe(0n);

@@ -1,5 +1,5 @@
 // What retention takes of what a group has still to read, by the verdicts of the segments: those that hold now, or of a "what if".
-import type { GroupPosition, SegmentVerdict } from '../../lib/api';
+import type { GroupPosition, SegmentVerdict, TieredRetention } from '../../lib/api';
 import { count, plural } from '../../lib/format';
 
 export interface Loss {
@@ -12,22 +12,28 @@ export interface Loss {
   says: string;
 }
 
-/** Those that lose most come first. */
-export function lossesOf(groups: readonly GroupPosition[], verdicts: readonly SegmentVerdict[]): Loss[] {
-  const start = BigInt(verdicts.findLast((one) => one.goes)?.next ?? '0');
+/** Those that lose most come first. A tiered partition loses no record with a local segment. */
+export function lossesOf(
+  groups: readonly GroupPosition[],
+  verdicts: readonly SegmentVerdict[],
+  tiered: TieredRetention | null = null,
+): Loss[] {
+  const start = BigInt(tiered?.new_log_start ?? verdicts.findLast((one) => one.goes)?.next ?? '0');
   const found = groups.map((one): Loss => {
     const committed = BigInt(one.committed);
     const lost = start > committed ? start - committed : 0n;
     const itsSegment = verdicts.find(
       (verdict) => BigInt(verdict.base) <= committed && committed < BigInt(verdict.next),
     );
-    const goesAtMs = lost > 0n ? null : (itsSegment?.goes_at_ms ?? null);
+    const goesAtMs = lost > 0n || tiered !== null ? null : (itsSegment?.goes_at_ms ?? null);
     const says =
       lost > 0n
         ? `The group is at offset ${count(committed)}, but the log would start at ${count(start)}. It would lose ${plural(lost, 'unread offset')}.`
-        : itsSegment === undefined
-          ? `The group is at offset ${count(committed)} and has read every record.`
-          : `The group is at offset ${count(committed)}, in segment ${count(itsSegment.base)}, which is kept.`;
+        : tiered !== null
+          ? `The group is at offset ${count(committed)}, and the records from there on are kept.`
+          : itsSegment === undefined
+            ? `The group is at offset ${count(committed)} and has read every record.`
+            : `The group is at offset ${count(committed)}, in segment ${count(itsSegment.base)}, which is kept.`;
     return { group: one.group, committed: one.committed, lost, goesAtMs, says };
   });
   return found.sort((a, b) => (b.lost > a.lost ? 1 : b.lost < a.lost ? -1 : 0));
