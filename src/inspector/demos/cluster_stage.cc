@@ -15,7 +15,6 @@ namespace {
 
 namespace simulation = broker::simulation;
 
-constexpr std::uint64_t kClusterSeed = 1;
 constexpr DurationMs kMaxStepDuration{60'000};
 
 std::string list_of_brokers(std::vector<NodeId> nodes) {
@@ -40,13 +39,16 @@ ClusterStage::ClusterStage(api::Demo demo, TopicPartition partition,
                            std::unique_ptr<simulation::SimulatedCluster> cluster)
     : demo_(std::move(demo)), partition_(std::move(partition)), cluster_(std::move(cluster)) {}
 
-Result<std::unique_ptr<ClusterStage>> ClusterStage::start(api::Demo demo, const std::string& topic) {
-  auto cluster = TRY(simulation::SimulatedCluster::create({.seed = kClusterSeed}));
+Result<std::unique_ptr<ClusterStage>> ClusterStage::start(api::Demo demo, const std::string& topic,
+                                                          const simulation::ClusterOptions& options) {
+  auto cluster = TRY(simulation::SimulatedCluster::create(options));
   TRY(cluster->start_all());
   std::unique_ptr<ClusterStage> stage(new ClusterStage(std::move(demo), {topic, PartitionId{0}}, std::move(cluster)));
   simulation::TopicConfigs configs;
   for (const api::Setting& one : stage->demo_.settings) configs[one.name] = one.value;
-  TRY(stage->connect().create_topic(topic, {{1, 2, 3}}, configs));
+  simulation::Assignment assignment(1);
+  for (const NodeId node : stage->cluster_->brokers()) assignment.front().push_back(node.value);
+  TRY(stage->connect().create_topic(topic, assignment, configs));
   TRY(stage->wait_for("the first leader", [&] { return stage->replica(NodeId{1}).leadership().is_leader; }));
   stage->demo_.starts_ms = stage->cluster_->scheduler().now().value;
   return stage;
@@ -115,7 +117,7 @@ Result<Offset> ClusterStage::produce(NodeId node, std::string value, simulation:
 Result<std::vector<std::string>> ClusterStage::consume(NodeId node) {
   std::vector<std::string> values;
   // One response has the records of one segment.
-  for (Offset next{0}; next < log(node).high_watermark();) {
+  for (Offset next = log(node).log_start_offset(); next < log(node).high_watermark();) {
     const simulation::SimulatedClient::Fetched fetched = TRY(connect().fetch(node, partition_, next));
     if (fetched.error != protocol::ErrorCode::NONE || fetched.next_offset <= next) {
       return Error{Errc::invalid, fmt::format("demo {}: cannot fetch: {}", demo_.name, name_of(fetched.error))};
@@ -137,6 +139,7 @@ Result<api::DemoLog> ClusterStage::look_at_replica(NodeId node) {
     const broker::Partition::Leadership own = replica(node).leadership();
     role = fmt::format("{} in epoch {}", own.is_leader ? "leader" : "follower", own.leader_epoch);
   }
+  if (cluster_->is_single_node()) return seen;
   if (cluster_->links().state(node, simulation::kController) != simulation::LinkState::up) role += ", cut off";
   if (std::ranges::count(state().isr, node) == 0) role += ", not in the ISR";
   seen.replica = api::DemoReplica{node.value, std::move(role)};
@@ -154,11 +157,13 @@ Result<void> ClusterStage::show(std::string title, std::string does, std::string
   for (const NodeId node : cluster_->brokers()) step.logs.push_back(TRY(look_at_replica(node)));
   const broker::metadata::PartitionState current = state();
   const std::string source = "the partition's state on the controller";
-  step.facts = {
-      fact("leader", current.leader ? fmt::format("broker {}", *current.leader) : std::string("none"), source),
-      fact("leader epoch", current.leader_epoch, source),
-      fact("in-sync replicas", list_of_brokers(current.isr), source),
-  };
+  if (!cluster_->is_single_node()) {
+    step.facts = {
+        fact("leader", current.leader ? fmt::format("broker {}", *current.leader) : std::string("none"), source),
+        fact("leader epoch", current.leader_epoch, source),
+        fact("in-sync replicas", list_of_brokers(current.isr), source),
+    };
+  }
   step.facts.insert(step.facts.end(), facts.begin(), facts.end());
   demo_.steps.push_back(std::move(step));
   return {};

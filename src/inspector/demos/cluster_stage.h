@@ -1,4 +1,4 @@
-// The stage of a demo with several brokers: a simulated cluster that hosts one partition on three replicas.
+// The stage of a demo with whole brokers: a simulated cluster that hosts one partition, with a replica on each broker.
 //
 // The brokers and the controller are real. They run on the caller's thread in virtual time, from a fixed seed, so every
 // run gives the same steps. Thread safety: none.
@@ -41,7 +41,8 @@ class ClusterStage {
  public:
   // Starts the cluster and creates the topic with broker 1 as its leader. `demo` has a name, a title, a question and
   // the topic's settings.
-  static Result<std::unique_ptr<ClusterStage>> start(api::Demo demo, const std::string& topic);
+  static Result<std::unique_ptr<ClusterStage>> start(api::Demo demo, const std::string& topic,
+                                                     const broker::simulation::ClusterOptions& options = {});
 
   broker::simulation::SimulatedCluster& cluster() { return *cluster_; }
   const TopicPartition& partition() const { return partition_; }
@@ -62,10 +63,11 @@ class ClusterStage {
   Result<Offset> produce(NodeId node, std::string value, broker::simulation::Acks acks);
   // In the order in which they were sent.
   const std::deque<DemoWrite>& writes() const { return writes_; }
-  // The values that a consumer gets from this broker.
+  // The values that a consumer gets from this broker, from the log start on.
   Result<std::vector<std::string>> consume(NodeId node);
 
-  // Adds a step with all replicas as they are. Its facts are the controller's view, and then `facts`.
+  // Adds a step with all replicas as they are. Its facts are the controller's view, unless there is a single node, and
+  // then `facts`.
   Result<void> show(std::string title, std::string does, std::string says, const std::vector<api::Fact>& facts = {});
   api::Demo& demo() { return demo_; }
 

@@ -28,6 +28,7 @@ constexpr DemoScript kDemoScripts[] = {
     {"a_transaction", demos::a_transaction},
     {"leader_failover", demos::leader_failover},
     {"self_healing", demos::self_healing},
+    {"tiered_storage", demos::tiered_storage},
 };
 
 }  // namespace

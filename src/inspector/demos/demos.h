@@ -2,7 +2,7 @@
 // told the time. Each answers its steps all at once, and the same ones every time.
 //
 // What a demo makes is its own and gone when it returns. One of them (lost_position) starts a broker in memory, with the threads of a
-// broker, and waits for its answers. Two (leader_failover and self_healing) run a simulated cluster on the calling thread.
+// broker, and waits for its answers. Three (leader_failover, self_healing and tiered_storage) run a simulated cluster on the calling thread.
 #pragma once
 
 #include <cstddef>

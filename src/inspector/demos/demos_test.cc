@@ -126,7 +126,7 @@ std::string json_of(const api::Demo& demo) {
 
 const std::vector<std::string> kNames{"append_and_roll", "find_an_offset",      "find_by_time", "retention_by_time",  "retention_by_size",
                                       "lost_position",   "keys_and_partitions", "compaction",   "crash_and_recovery", "a_transaction",
-                                      "leader_failover", "self_healing"};
+                                      "leader_failover", "self_healing",        "tiered_storage"};
 
 // --- all of them ---
 

@@ -20,5 +20,6 @@ Result<api::Demo> crash_and_recovery();
 Result<api::Demo> a_transaction();
 Result<api::Demo> leader_failover();
 Result<api::Demo> self_healing();
+Result<api::Demo> tiered_storage();
 
 }  // namespace cordwood::inspector::demos
