@@ -15,4 +15,14 @@
     <!-- So that it says on stderr what it does. -->
     <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>
   </dependencies>
+  <profiles>
+    <!-- LocalTieredStorage, Kafka's directory plugin. The older releases have no such jar. -->
+    <profile>
+      <id>tiered-storage</id>
+      <activation><property><name>!kafka.version</name></property></activation>
+      <dependencies>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-storage</artifactId><version>${kafka.version}</version><classifier>test-fixtures</classifier></dependency>
+      </dependencies>
+    </profile>
+  </profiles>
 </project>

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import harness
 import pytest
+import tiered
 import wire
 
 pytestmark = pytest.mark.kafka
@@ -86,7 +87,7 @@ class Driver:
     def __init__(self, folder):
         libs = f"{harness.kafka_libs()}/*"
         java = Path(__file__).parent / "java"
-        sources = [*java.glob("Handover*.java"), java / "DirectoryStorageManager.java"]
+        sources = list(java.glob("Handover*.java"))
         javac = ["javac", "-J-XX:TieredStopAtLevel=1", "-J-XX:+UseSerialGC", "-proc:none", "-XDignore.symbol.file"]
         subprocess.run([*javac, "-cp", libs, "-d", folder, *sources], check=True)
         self.log = folder / "kafka.log"
@@ -302,24 +303,16 @@ def test_acls_are_preserved_without_an_authorizer(create_with_kafka, run_cordwoo
     run_cordwood_and_hand_back(kafka)
 
 
-def test_tiered_topic_is_rejected(create_with_kafka, assert_rejected, tmp_path):
-    tiering = {
-        "remote.log.storage.system.enable": "true",
-        "remote.log.storage.manager.class.name": "DirectoryStorageManager",
-        "rsm.config.dir": tmp_path / "node/remote",
-        "remote.log.metadata.manager.listener.name": "PLAINTEXT",
-        "rlmm.config.remote.log.metadata.topic.replication.factor": 1,
-        "rlmm.config.remote.log.metadata.topic.min.isr": 1,
-        "rlmm.config.remote.log.metadata.topic.num.partitions": 1,
-        "remote.log.manager.task.interval.ms": 200,
-        "log.retention.check.interval.ms": 200,
-        "log.initial.task.delay.ms": 0,
-    }
+def test_tiered_topic_needs_its_store(create_with_kafka, assert_rejected, start_broker, driver, tmp_path):
+    """test_tiered_handover.py also continues and expires such topics."""
+    tiering = {**tiered.fast_settings(), **tiered.directory_store(tmp_path / "node/remote"), **KAFKA_SETTINGS}
     kafka = create_with_kafka(["tiered-storage"], tiering)
     kafka.stop()
-    assert_rejected(kafka, broker_command(kafka, tiering), "archive")
+    other_plugin = {**tiering, "remote.log.storage.manager.class.name": "com.example.Plugin"}
+    assert_rejected(kafka, broker_command(kafka, other_plugin), "com.example.Plugin")
     assert_rejected(kafka, broker_command(kafka, {}), "archive")
-    for tool in ("roll", "retain", "compact", "reindex"):
-        assert_rejected(kafka, [tool, kafka.data], "archive")
+    broker = start_broker(kafka.data, settings=tiering)
+    assert driver("served-state", broker.address()) == served_part(kafka.before)
+    assert broker.stop() == 0
     kafka.start()
     assert kafka.state() == kafka.before

@@ -17,6 +17,7 @@ from typing import Any, NamedTuple, Self, TypeVar
 
 import harness
 import log_client
+import schema_wire
 import wire
 from cluster import CORDWOOD, KAFKA, Cluster
 from cluster_node import Product, Settings
@@ -35,6 +36,7 @@ SEGMENT_BYTES = 4096
 # The special timestamps of ListOffsets.
 LATEST, EARLIEST, MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, EARLIEST_PENDING_UPLOAD = range(-1, -7, -1)
 UNKNOWN_SERVER_ERROR, OFFSET_OUT_OF_RANGE, REPLICA_NOT_AVAILABLE, INVALID_CONFIG = -1, 1, 9, 40
+COPY_STARTED, COPY_FINISHED, DELETE_STARTED, DELETE_FINISHED = range(4)
 # The others are UNKNOWN_TOPIC_OR_PARTITION, CONCURRENT_TRANSACTIONS and OFFSET_NOT_AVAILABLE.
 RETRIABLE = log_client.RETRIABLE | {3, REPLICA_NOT_AVAILABLE, 51, 78}
 
@@ -302,6 +304,26 @@ class Topic:
         """Both isolation levels must return exactly what was written. No transaction may be open."""
         assert self.read() == self.written
         assert self.read(committed=True) == [each for each in self.written if each.offset not in self.uncommitted]
+
+
+def metadata_records(broker: Any, topic: str) -> list[dict[str, Any]]:
+    """Returns the decoded records of __remote_log_metadata about a topic, in order for each of its partitions."""
+    names = ["RemoteLogSegmentMetadataRecord", "RemoteLogSegmentMetadataUpdateRecord"]
+    records = []
+    for partition in range(METADATA_PARTITIONS):
+        for _, key, value in Topic(broker, METADATA_TOPIC, partition).read():
+            assert key is None and value and (value[0], value[2]) == (1, 0), f"unexpected record {key!r}, {value!r}"
+            records.append(schema_wire.coder("data", names[value[1]], 0).decode(schema_wire.Data(value, 3)))
+    return [each for each in records if each["remote_log_segment_id"]["topic_id_partition"]["name"] == topic]
+
+
+def remote_segments(broker: Any, topic: str, state: int = COPY_FINISHED) -> list[dict[str, Any]]:
+    """Returns the first record of each segment that is in this state, with its updates applied, ordered by offset."""
+    segments: dict[uuid.UUID, dict[str, Any]] = {}
+    for record in metadata_records(broker, topic):
+        segments.setdefault(record["remote_log_segment_id"]["id"], {}).update(record)
+    found = [each for each in segments.values() if each["remote_log_segment_state"] == state]
+    return sorted(found, key=lambda each: each["start_offset"])
 
 
 class _PatientReader(log_client.Client):

@@ -118,13 +118,14 @@ need_kafka() {
   need_command javac default-jdk-headless
   if [ -n "${CORDWOOD_KAFKA_LIBS:-}" ]; then return 0; fi
   export CORDWOOD_KAFKA_LIBS=$tools/kafka-libs
-  [ ! -e "$CORDWOOD_KAFKA_LIBS/.complete" ] || return 0
+  ! cmp -s tests/oracle/pom.xml "$CORDWOOD_KAFKA_LIBS/.complete" || return 0
   need_command mvn maven
   rm -rf "$CORDWOOD_KAFKA_LIBS"  # Maven would keep a jar that an interrupted run has left incomplete
+  rm -f "$tools/kafka-classes.jsa"  # it fits only the jars that it was made from
   mkdir -p "$CORDWOOD_KAFKA_LIBS"
   step "fetching Apache Kafka 4.4.0 from Maven" \
     mvn -q -B -f tests/oracle/pom.xml dependency:copy-dependencies -DoutputDirectory="$CORDWOOD_KAFKA_LIBS"
-  touch "$CORDWOOD_KAFKA_LIBS/.complete"
+  cp tests/oracle/pom.xml "$CORDWOOD_KAFKA_LIBS/.complete"
 }
 
 # Apache Avro's Java library, the oracle of the Avro decoder: build/tools/avro-libs, or CORDWOOD_AVRO_LIBS.
