@@ -64,6 +64,11 @@ Result<void> LeaderEpochCache::clear() {
   return changed(io::Fsync::yes);
 }
 
+Result<void> LeaderEpochCache::replace(const std::vector<EpochEntry>& entries) {
+  entries_ = entries;
+  return changed(io::Fsync::yes);
+}
+
 Result<void> LeaderEpochCache::changed(io::Fsync fsync) {
   ++version_;
   if (deferred_) return {};

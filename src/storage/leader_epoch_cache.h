@@ -36,6 +36,7 @@ class LeaderEpochCache {
   // Of the entries that start at or below `start` keeps only the last, raised to `start`.
   Result<void> truncate_from_start(Offset start, io::Fsync fsync = io::Fsync::yes);
   Result<void> clear();  // and writes "0\n0\n"
+  Result<void> replace(const std::vector<EpochEntry>& entries);  // they must ascend
   Result<void> flush();  // writes the file whatever happened before
 
   // From now on changes stay in memory: the owner writes entries() when is_unwritten(), outside of its lock, and says

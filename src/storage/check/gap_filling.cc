@@ -102,6 +102,7 @@ class GapFiller {
   Result<Audited> audit() {
     const std::vector<SalvagedSegment> segments = lay_out_segments(check_, log_.runs);
     TxnIndexAudit audit(segments.front().base, check_.served_from, segments.front().base);
+    if (check_.is_tiered) audit.keep_remote_records(check_.served_from);
     const std::vector<AbortedEntry> found = std::exchange(log_.aborted, {});
     auto snapshot = snapshots_.begin();
     const auto see_snapshots_up_to = [&](Offset offset) -> Result<void> {

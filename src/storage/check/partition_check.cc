@@ -16,6 +16,7 @@
 #include "storage/segment/forward_reader.h"
 #include "storage/index/index_followers.h"
 #include "storage/producer/producer_state.h"
+#include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/readable_batches.h"
 #include "storage/segment/segment_file_name.h"
 #include "storage/recovery/segment_split.h"
@@ -54,6 +55,7 @@ class PartitionChecker {
   Result<PartitionCheck> run() {
     check_.served_from = context_.log_start;
     check_.known_end = context_.recovery_point;
+    check_.is_tiered = context_.is_tiered;
     TRY(take_inventory());
     check_.known_end_is_exact =
         context_.last_stop == StopKind::clean && context_.last_stop_is_known && !context_.is_in_use;
@@ -63,6 +65,7 @@ class PartitionChecker {
     if (!segments_.empty()) {
       check_.log_start = check_.log_end = segments_.begin()->first;
       transactions_.emplace(check_.log_start, context_.log_start, check_.log_start);
+      if (check_.is_tiered) transactions_->keep_remote_records(context_.log_start);
     }
     for (const auto& [base, files] : segments_) TRY(segment(base, files));
     // A running cleaner replaces segments while they are listed.
@@ -80,6 +83,7 @@ class PartitionChecker {
     std::map<Offset, SegmentFiles> found;
     for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
       if (entry.kind != io::DirectoryEntry::Kind::file) continue;
+      if (entry.name == kRemoteEpochCheckpoint) check_.is_tiered = true;
       const SegmentFileName name = parse_segment_file_name(entry.name);
       if (is_odd(name)) {
         add({.weight = CheckFinding::Weight::note,
@@ -533,6 +537,7 @@ CheckContext context_at_next_start(io::FileSystem& fs, const io::Path& log_dir, 
   };
   context.recovery_point = told(kRecoveryPointCheckpoint);
   context.log_start = told(kLogStartCheckpoint);
+  context.is_tiered = has_remote_epoch_file(fs, io::join(log_dir, partition.to_string()));
   return context;
 }
 

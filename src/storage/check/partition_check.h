@@ -74,6 +74,7 @@ struct PartitionCheck {
   std::map<Offset, std::vector<AbortedEntry>> right_txn_indexes;
   // Set if a missing segment held a transaction marker: the first offset of the first such segment.
   std::optional<Offset> first_lost_marker;
+  bool is_tiered = false;  // the records from `served_from` up to `log_start` are in remote storage
 
   bool is_damaged() const;
 };

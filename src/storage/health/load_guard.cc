@@ -9,6 +9,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/health/clean_segments.h"
+#include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -34,6 +35,7 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
   std::map<Offset, std::string> indexes;
   bool is_swapping = false;
   for (const io::DirectoryEntry& entry : entries) {
+    if (entry.name == kRemoteEpochCheckpoint) may_lack_head_ = true;
     const SegmentFileName name = parse_segment_file_name(entry.name);
     if (!name.offset || name.kind == SegmentFileKind::snapshot) continue;
     if (name.state != SegmentFileState::current) changing.insert(*name.offset);
@@ -53,7 +55,7 @@ Result<void> LoadGuard::check_files(const std::vector<io::DirectoryEntry>& entri
   const Offset first_file = indexes.empty() ? *segments.begin() : std::min(*segments.begin(), indexes.begin()->first);
   const Offset start = std::max(log_start_checkpoint, first_epoch_start.value_or(first_file));
   const bool is_accepted = !is_compacted_ && health_.sparse_below >= *segments.begin();
-  if (start < *segments.begin() && !is_accepted) {
+  if (start < *segments.begin() && !is_accepted && !may_lack_head_) {
     return suspect(start, fmt::format("the segment that held offset {} is missing", start));
   }
   // The cleaner rewrites whole segments, but its checkpoint may lie inside one.

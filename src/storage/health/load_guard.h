@@ -54,6 +54,11 @@ class LoadGuard {
   }
   std::optional<LeaderEpoch> complete_epoch() const { return complete_epoch_; }
 
+  // Call it before the next three. The first segments of a tiered log are no loss, also just after tiering has ended.
+  void note_config(const LogConfig& config) {
+    may_lack_head_ = config.remote_storage_enable || config.is_tiering_switched_off();
+  }
+
   // Notes the lost ones as suspect, but does not stop the load.
   Result<void> check_clean_segments();
   // For a log that needs a repair and is not loaded. Other replicas will ask where it starts. It always fails.
@@ -90,6 +95,7 @@ class LoadGuard {
   ReplicaHealth health_;
   std::optional<LeaderEpoch> complete_epoch_;
   bool is_saved_ = true;
+  bool may_lack_head_ = false;
 };
 
 // Empty without a guard.

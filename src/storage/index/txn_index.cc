@@ -26,7 +26,7 @@ void write_entry(ByteWriter& writer, const AbortedEntry& entry) {
 }
 
 // Reads the fields after the version.
-AbortedEntry read_entry(ByteReader& reader) {
+AbortedEntry read_aborted_entry(ByteReader& reader) {
   return {reader.i64(), {reader.i64()}, {reader.i64()}, {reader.i64()}};
 }
 
@@ -44,7 +44,7 @@ Result<std::size_t> read_txn_entries(const io::File& file, std::int64_t first, R
       return Error{Errc::unsupported, fmt::format("unsupported version {} in entry {} of {}", version,
                                                   static_cast<std::size_t>(first) + i, file.path())};
     }
-    into[i] = read_entry(reader);
+    into[i] = read_aborted_entry(reader);
   }
   return count;
 }
@@ -67,7 +67,7 @@ Result<std::vector<AbortedEntry>> decode_txn_index(BytesView bytes) {
     if (const std::int16_t version = reader.i16(); version != 0) {
       return Error{Errc::unsupported, fmt::format("unsupported version {} in a transaction index", version)};
     }
-    entry = read_entry(reader);
+    entry = read_aborted_entry(reader);
   }
   return entries;
 }

@@ -18,7 +18,7 @@ FilePosition txn_slot_position(std::size_t slot) {
   return {static_cast<std::int64_t>(slot) * TxnIndex::kEntrySize};
 }
 
-TxnIndexContent decode_txn_index(BytesView bytes) {
+TxnIndexContent survey_txn_index(BytesView bytes) {
   constexpr auto kEntrySize = static_cast<std::size_t>(TxnIndex::kEntrySize);
   TxnIndexContent content;
   std::size_t slot = 0;
@@ -56,7 +56,7 @@ TxnIndexContent decode_txn_index(BytesView bytes) {
 
 Result<TxnIndexContent> read_txn_index(io::FileSystem& fs, const io::Path& path) {
   const Result<ByteVector> bytes = io::read_file(fs, path, ByteCount{2 * GiB});
-  if (bytes) return decode_txn_index(*bytes);
+  if (bytes) return survey_txn_index(*bytes);
   if (bytes.error().code == Errc::not_found) return TxnIndexContent();
   return bytes.error();
 }
@@ -279,6 +279,14 @@ void TxnIndexAudit::see_open_in_snapshot(Offset offset, const ProducerEntry& pro
     pending.ended_before.reset();
     if (is_new && is_unseen(first)) {
       pending.has_unseen_batches = true;
+      pending.certainly_open_from = std::max(first, log_start_);
+      certainly_open_.emplace(pending.certainly_open_from, producer.producer_id);
+    } else if (is_new && offset == first_base_) {
+      // Only a tiered log uses this snapshot. An ABORT marker must hide the remote records, even if none is local.
+      Stretch& remote = pending.stretches.back();
+      remote.first_batch = first;
+      remote.first_readable = std::max(first, log_start_);
+      remote.has_readable_records = true;
       pending.certainly_open_from = std::max(first, log_start_);
       certainly_open_.emplace(pending.certainly_open_from, producer.producer_id);
     }

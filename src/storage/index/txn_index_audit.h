@@ -80,6 +80,10 @@ class TxnIndexAudit {
   // If they differ, the audit needs the snapshot at `from`.
   TxnIndexAudit(Offset first_base, Offset log_start, Offset from);
 
+  // For a tiered log, before the first segment: the records from `log_start` up to the first segment can still be read.
+  // The snapshot at the first base offset then stands for their batches.
+  void keep_remote_records(Offset log_start) { log_start_ = log_start; }
+
   // Whether the audit takes notice of a snapshot at `offset`. Loading a log deletes those at or below the log start.
   bool uses_snapshot_at(Offset offset) const { return offset > log_start_; }
 
@@ -158,7 +162,7 @@ class TxnIndexAudit {
   Offset replayed_stable_offset(std::int64_t producer_id, Offset marker) const;
 
   const Offset first_base_;
-  const Offset log_start_;
+  Offset log_start_;
   const Offset from_;
   Offset next_offset_;
   SegmentState segment_;

@@ -30,6 +30,10 @@ LogParts::LogParts(LogEnvironment environment, TopicPartition partition, io::Pat
                loaded.log_start, options.high_watermark_checkpoint),
       durability(loaded.recovery_point, mark_unsynced_after_load(loaded, options.last_stop), context.clock().now()),
       ledger(segments, std::move(loaded.producers), options.producer.expiration_ms, std::move(loaded.snapshots),
-             std::move(loaded.epochs)) {}
+             std::move(loaded.epochs)) {
+  AppendLock lock(segments.locks());
+  segments.set_tiered(loaded.is_tiered);
+  segments.set_lost_remote_epochs(loaded.has_lost_remote_epochs);
+}
 
 }  // namespace cordwood::storage

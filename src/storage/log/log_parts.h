@@ -1,9 +1,10 @@
-// The parts of one PartitionLog, wired together. This struct has no logic, and no part refers to it.
+// The parts of one PartitionLog, wired together. This struct has no logic, and none of its members refers to it.
 //
 //   state/         owns the data of the log and its two locks (state/log_locks.h)
 //   write/         appends, rolls, flushes, and the repairs that an append can need
 //   read/          reads by offset and by timestamp
 //   maintenance/   truncation, retention, index rebuilds, and the interfaces for the cleaner and the mover
+//   tiering/       LogTiering, a second facade over these parts, and the steps that only a tiered log takes
 //
 // A part refers only to parts that are declared before it.
 #pragma once

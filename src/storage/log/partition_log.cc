@@ -13,6 +13,7 @@
 #include "storage/health/log_integrity.h"
 #include "storage/log/log_parts.h"
 #include "storage/log/maintenance/index_rebuilder.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/recovery/log_loader.h"
 
 namespace cordwood::storage {
@@ -27,6 +28,7 @@ bool has_findings(const RecoveryReport& report) {
 
 struct PartitionLog::Impl : LogParts {
   using LogParts::LogParts;
+  LogTiering tiering{*this};
   std::unique_ptr<const RecoveryReport> report;  // null if the load found nothing
 };
 
@@ -58,6 +60,10 @@ const RecoveryReport& PartitionLog::recovery() const {
 
 LogIntegrity& PartitionLog::integrity() const {
   return impl_->context.integrity();
+}
+
+LogTiering& PartitionLog::tiering() const {
+  return impl_->tiering;
 }
 
 void PartitionLog::suspect_indexes(const Segment& segment) {
@@ -103,6 +109,7 @@ LogConfig PartitionLog::config() const {
 void PartitionLog::update_config(const LogConfig& config) {
   AppendLock lock(impl_->segments.locks());
   impl_->context.set_config(config);
+  impl_->truncator.follow_tiering_settings();
 }
 
 // --- appending ---

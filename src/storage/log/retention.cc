@@ -112,8 +112,18 @@ TimestampUnit likely_unit(TimestampMs timestamp, TimestampMs now) {
 }
 
 RetentionLimits RetentionLimits::of(const LogConfig& config) {
-  return {config.retention_ms,        config.retention_bytes,        config.cleanup_delete,
-          config.retention_ms_source, config.retention_bytes_source, config.cleanup_policy_source};
+  RetentionLimits limits{config.retention_ms,        config.retention_bytes,        config.cleanup_delete,
+                         config.retention_ms_source, config.retention_bytes_source, config.cleanup_policy_source};
+  if (!config.uploads_segments()) return limits;
+  // As in Kafka, the local limits also apply with an empty cleanup.policy. They lose no record.
+  limits.deletes = limits.is_local = true;
+  limits.retention_ms = config.local_time_limit();
+  limits.retention_bytes = config.local_size_limit();
+  limits.has_local_ms = config.local_retention_ms.value != LogConfig::kSameAsTotal;
+  limits.has_local_bytes = config.local_retention_bytes.value != LogConfig::kSameAsTotal;
+  if (limits.has_local_ms) limits.retention_ms_source = config.local_retention_ms_source;
+  if (limits.has_local_bytes) limits.retention_bytes_source = config.local_retention_bytes_source;
+  return limits;
 }
 
 bool RetentionWalk::takes(RetentionRule rule, const RetentionSegment& segment) const {
@@ -155,8 +165,10 @@ RetentionVerdict RetentionWalk::verdict_of(const RetentionSegment& segment) cons
 RetentionVerdict RetentionWalk::judge(const RetentionSegment& segment) {
   RetentionVerdict verdict = verdict_of(segment);
   const bool removable = high_watermark_ >= segment.next_offset && !(segment.active && segment.size == ByteCount{0});
+  const bool awaits_upload = limits_.is_local && segment.next_offset > uploaded_end_;
   for (RetentionRule rule : {RetentionRule::log_start, RetentionRule::size, RetentionRule::time}) {
     if (rule_ == RetentionRule::none || rule < rule_) continue;
+    if (awaits_upload && rule != RetentionRule::log_start) break;
     if (removable && takes(rule, segment)) {
       rule_ = rule;
       verdict.goes = true;
@@ -197,7 +209,8 @@ void RetentionWalk::explain_stay(RetentionVerdict& verdict) {
   } else if (!first_to_stay) {
     verdict.hold = RetentionHold::behind_older;
   } else if (verdict.rule != RetentionRule::none) {
-    verdict.hold = RetentionHold::above_high_watermark;
+    const bool is_committed = high_watermark_ >= segment.next_offset;
+    verdict.hold = is_committed && limits_.is_local ? RetentionHold::not_uploaded : RetentionHold::above_high_watermark;
   } else if (!limits_.deletes) {
     verdict.hold = RetentionHold::policy;
   } else if (!limited_by_time && !limited_by_size) {
@@ -220,18 +233,21 @@ std::string describe_with(const RetentionVerdict& verdict, std::string_view dele
                                   : std::string("no records yet");
   const std::string what =
       fmt::format("{}segment {} ({}, {} bytes)", segment.active ? "active " : "", segment.base_offset, offsets, segment.size);
-  const std::string by_time = setting("retention.ms", limits.retention_ms.value, limits.retention_ms_source);
-  const std::string by_size = setting("retention.bytes", limits.retention_bytes.value, limits.retention_bytes_source);
+  const std::string by_time = setting(limits.has_local_ms ? "local.retention.ms" : "retention.ms",
+                                      limits.retention_ms.value, limits.retention_ms_source);
+  const std::string by_size = setting(limits.has_local_bytes ? "local.retention.bytes" : "retention.bytes",
+                                      limits.retention_bytes.value, limits.retention_bytes_source);
+  const char* where = limits.is_local ? " locally, and stays in remote storage" : "";
   if (verdict.goes) {
     switch (verdict.rule) {
       case RetentionRule::log_start:
         return fmt::format("{} {}: all its records are before the log start offset {}", what, deletion,
                            verdict.log_start);
       case RetentionRule::size:
-        return fmt::format("{} {}: the partition exceeds {} and still has {} bytes without it", what, deletion, by_size,
-                           verdict.log_size_left);
+        return fmt::format("{} {}{}: the partition exceeds {} and still has {} bytes without it", what, deletion, where,
+                           by_size, verdict.log_size_left);
       default:
-        return fmt::format("{} {}: it is older than {}; {}", what, deletion, by_time, newest(verdict));
+        return fmt::format("{} {}{}: it is older than {}; {}", what, deletion, where, by_time, newest(verdict));
     }
   }
   std::string when;

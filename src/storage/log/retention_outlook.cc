@@ -6,6 +6,7 @@
 
 #include "storage/log/retention.h"
 #include "storage/log/state/log_segments.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/segment/segment.h"
 
 namespace cordwood::storage {
@@ -16,7 +17,8 @@ enum class UnknownTimestamps { stop, read };
 Offset walk_expiring_segments(const PartitionLog& log, TimestampMs now, UnknownTimestamps unknown) {
   Offset end = log.log_start_offset();
   RetentionLimits limits = RetentionLimits::of(log.config());
-  if (!limits.deletes) return end;
+  const bool keeps_remote_copy = limits.is_local || (log.tiering().is_tiered() && !log.config().remote_storage_enable);
+  if (!limits.deletes || keeps_remote_copy) return end;
   // An unlimited -1 stays as it is.
   limits.retention_ms.value -= limits.retention_ms.value / 10;
   limits.retention_bytes.value -= limits.retention_bytes.value / 10;

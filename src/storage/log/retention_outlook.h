@@ -1,6 +1,7 @@
 // Tells which records of a log retention is about to delete, so that an alert can warn before a consumer loses them.
 //
 // A segment is expiring if retention.h's rule would delete it with nine tenths of retention.ms and retention.bytes.
+// Local retention of a tiered log loses no record, so it does not count.
 // Thread safety: safe for all threads.
 #pragma once
 

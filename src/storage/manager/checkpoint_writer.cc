@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/log/tiering/log_tiering.h"
+
 namespace cordwood::storage {
 namespace {
 
@@ -14,14 +16,17 @@ void add_checkpoint_entries(const PendingLog& pending, CheckpointContents& conte
   if (const Offset point = pending.recovered_to.load(); point > Offset{0}) contents.recovery_points[partition] = point;
 }
 
+// A log that starts at the base offset of its first segment needs no entry. As in Kafka, a tiered log always has one.
+bool needs_log_start_entry(const PartitionLog& log, Offset start) {
+  return log.tiering().is_tiered() || start > log.first_segment_base().value_or(start);
+}
+
 void add_checkpoint_entries(const RegisteredLog& entry, CheckpointContents& contents) {
   const TopicPartition& partition = entry.log->partition();
   contents.recovery_points[partition] = entry.log->recovery_point_to_checkpoint();
   contents.high_watermarks[partition] = entry.log->high_watermark();
-  // A log that starts at the base offset of its first segment needs no entry.
-  const std::optional<Offset> first_base = entry.log->first_segment_base();
   const Offset start = entry.log->log_start_offset();
-  if (first_base && start > *first_base) {
+  if (needs_log_start_entry(*entry.log, start)) {
     contents.log_starts[partition] = start;
   } else if (entry.inherited_start && entry.inherited_start->loaded == start) {
     contents.log_starts[partition] = entry.inherited_start->checkpointed;
@@ -108,6 +113,26 @@ Result<void> CheckpointWriter::checkpoint_on_request() {
   return checkpoint_all(CheckpointFiles::all);
 }
 
+Result<void> CheckpointWriter::save_log_start(const PartitionLog& log) {
+  const MutexLock lock(request_mu_);
+  const auto directory_of_log = [&]() -> Result<std::size_t> {
+    request_mu_.assert_held();
+    const std::optional<RegisteredLog> entry = registry_.find_entry(log.partition());
+    if (accepts_requests_ && is_enabled_.load() && entry && entry->log.get() == &log &&
+        !directories_.is_offline(entry->directory)) {
+      return entry->directory;
+    }
+    return Error{Errc::closed, log.partition().to_string() + " is closed"};
+  };
+  std::size_t directory = TRY(directory_of_log());
+  while (true) {
+    TRY(checkpoint(directory, CheckpointFiles::log_starts_and_recovery_points));
+    // The file does not have the log if it was closed or moved meanwhile.
+    const std::size_t current = TRY(directory_of_log());
+    if (std::exchange(directory, current) == current) return {};
+  }
+}
+
 void CheckpointWriter::stop_requests() {
   const MutexLock lock(request_mu_);
   accepts_requests_ = false;
@@ -118,7 +143,7 @@ bool CheckpointWriter::has_unsaved_log_starts(std::size_t directory) const {
       read_offset_checkpoint(fs_, io::join(directories_.path(directory), kLogStartCheckpoint));
   return std::ranges::any_of(registry_.entries(), [&](const RegisteredLog& entry) {
     const Offset start = entry.log->log_start_offset();
-    if (entry.directory != directory || start <= entry.log->first_segment_base().value_or(start)) return false;
+    if (entry.directory != directory || start == Offset{0} || !needs_log_start_entry(*entry.log, start)) return false;
     return !saved || !saved->contains(entry.log->partition()) || saved->at(entry.log->partition()) < start;
   });
 }

@@ -57,6 +57,8 @@ class CheckpointWriter {
   // Writes all files for a caller outside the log manager, which may call at any time. Fails with Errc::closed after
   // stop_requests(), because a shutdown empties the registry and a write would then drop all entries.
   Result<void> checkpoint_on_request();
+  // The same for the log starts of the directory of `log`. It succeeds only if the file has that log's.
+  Result<void> save_log_start(const PartitionLog& log);
   // Waits for the request in progress.
   void stop_requests();
 

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/segment/segment.h"
 
 namespace cordwood::storage {
@@ -31,9 +32,18 @@ Result<void> CheckpointingTruncator::truncate_as_follower(const TopicPartition& 
 }
 
 Result<void> CheckpointingTruncator::restart_as_follower(const TopicPartition& partition, Offset offset) {
+  return restart_and_flush(partition, [offset](PartitionLog& log) { return log.truncate_fully_and_start_at(offset); });
+}
+
+Result<void> CheckpointingTruncator::restart_after_remote(const TopicPartition& partition, const RemotePrefix& prefix) {
+  return restart_and_flush(partition, [&prefix](PartitionLog& log) { return log.tiering().restart_after(prefix); });
+}
+
+Result<void> CheckpointingTruncator::restart_and_flush(const TopicPartition& partition,
+                                                       const std::function<Result<void>(PartitionLog&)>& empty_log) {
   Result<void> flushed;
   const auto restart = [&](PartitionLog& log) -> Result<void> {
-    TRY(log.truncate_fully_and_start_at(offset));
+    TRY(empty_log(log));
     // This raises the recovery point. Otherwise a recovery would take the offsets before the start for a lost segment.
     flushed = with_room(open_files_, [&] { return log.flush(); });
     // The log stays open then, so the cleaner and the checkpoints must still learn of the truncation.

@@ -13,6 +13,8 @@
 
 namespace cordwood::storage {
 
+struct RemotePrefix;
+
 class CheckpointingTruncator {
  public:
   // The arguments must outlive the truncator. It closes some of `open_files` if a follower runs out of descriptors.
@@ -30,8 +32,11 @@ class CheckpointingTruncator {
   // The same for a follower; see LogManager.
   Result<void> truncate_as_follower(const TopicPartition& partition, Offset offset);
   Result<void> restart_as_follower(const TopicPartition& partition, Offset offset);
+  Result<void> restart_after_remote(const TopicPartition& partition, const RemotePrefix& prefix);
 
  private:
+  Result<void> restart_and_flush(const TopicPartition& partition,
+                                 const std::function<Result<void>(PartitionLog&)>& empty_log);
   Result<void> run_as_follower(const TopicPartition& partition,
                                const std::function<Result<void>(PartitionLog&)>& truncate);
   Result<RegisteredLog> find(const TopicPartition& partition) const;

@@ -133,7 +133,7 @@ std::shared_ptr<HeldLog> HeldLogs::hold(const TopicPartition& partition) {
     place.directory_id = parts_.directories.id(entry.directory);
     place.log_dir = parts_.directories.path(entry.directory);
     place.name = partition.to_string();
-    const bool keeps_start = log.log_start_offset() > *first_base || !is_present;
+    const bool keeps_start = log.log_start_offset() != *first_base || !is_present;
     const PendingLogPtr pending = pending_like(place, {keeps_start ? log.log_start_offset() : Offset{0},
                                                        log.high_watermark(), log.recovery_point_to_checkpoint()});
     // The recovery point of a log that was not flushed does not show how long it was.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/manager/checkpoint_writer.h"
 #include "storage/manager/checkpointing_truncator.h"
 #include "storage/manager/held_logs.h"
@@ -261,6 +262,16 @@ Result<void> LogManager::truncate_as_follower(const TopicPartition& partition, O
 
 Result<void> LogManager::restart_as_follower(const TopicPartition& partition, Offset offset) {
   return impl_->truncator.restart_as_follower(partition, offset);
+}
+
+Result<void> LogManager::restart_after_remote(const TopicPartition& partition, const RemotePrefix& prefix) {
+  return impl_->truncator.restart_after_remote(partition, prefix);
+}
+
+Result<void> LogManager::save_log_start(const PartitionLog& log) {
+  // A log whose tiering has ended has no entry in the checkpoint. Only its epochs keep the old start from returning.
+  TRY(log.tiering().save_epochs());
+  return impl_->checkpoints.save_log_start(log);
 }
 
 void LogManager::set_producer_expiration(DurationMs expiration) {

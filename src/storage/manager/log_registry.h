@@ -19,7 +19,7 @@ namespace cordwood::storage {
 
 struct RegisteredLog {
   // An entry of log-start-offset-checkpoint at or below the log's first segment. Kafka writes such entries for tiered
-  // logs, so the entry is preserved for as long as the log starts where it did when it was loaded.
+  // logs. If nothing else shows that this log is one, the entry is preserved until the log start moves.
   struct InheritedStart {
     Offset checkpointed;
     Offset loaded;

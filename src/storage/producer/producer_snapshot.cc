@@ -104,8 +104,7 @@ Result<std::vector<ProducerEntry>> read_producer_snapshot(io::FileSystem& fs, co
   std::vector<ProducerEntry> entries = TRY(decode_producer_snapshot(bytes, path));
   const std::optional<Offset> named = parse_segment_file_name(io::file_name(path)).offset;
   for (const ProducerEntry& entry : entries) {
-    const Offset last = entry.batches.empty() ? Offset{-1} : entry.batches.back().last_offset;
-    const Offset newest = std::max(last, entry.current_txn_first_offset.value_or(Offset{-1}));
+    const Offset newest = entry.newest_offset();
     if (named && newest >= *named)
       return Error{Errc::corrupt,
                    fmt::format("{}: the snapshot refers to offset {}, which is not before the offset in its name", path,

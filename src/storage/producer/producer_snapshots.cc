@@ -49,9 +49,13 @@ Result<bool> ProducerSnapshots::take_by_renaming(const ProducerState& state, Off
   return true;
 }
 
-void ProducerSnapshots::note_taken(Offset offset) {
+void ProducerSnapshots::add(Offset offset) {
   const auto at = std::ranges::lower_bound(offsets_, offset);
   if (at == offsets_.end() || *at != offset) offsets_.insert(at, offset);
+}
+
+void ProducerSnapshots::note_taken(Offset offset) {
+  add(offset);
   last_taken_ = offset;
   warned_of_full_disk_ = false;
 }

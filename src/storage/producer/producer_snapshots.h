@@ -53,6 +53,8 @@ class ProducerSnapshots {
   // No producers, no snapshots, map end at `offset`.
   Result<void> truncate_fully(ProducerState& state, Offset offset);
   Result<void> remove(Offset offset);
+  // Notes a file that the caller has written.
+  void add(Offset offset);
   // Forgets those of the offsets that are there and answers them: their files are the caller's to rename.
   std::vector<Offset> forget(const std::vector<Offset>& gone);
   // On the damaged ones that were met since the last call.

@@ -90,6 +90,11 @@ struct ProducerEntry {
   TimestampMs last_timestamp = kNoTimestamp;
   std::optional<Offset> current_txn_first_offset;
   std::int32_t last_sequence() const { return batches.empty() ? -1 : batches.back().last_sequence; }
+  // The highest offset that the entry refers to, or -1.
+  Offset newest_offset() const {
+    return std::max(batches.empty() ? Offset{-1} : batches.back().last_offset,
+                    current_txn_first_offset.value_or(Offset{-1}));
+  }
   bool operator==(const ProducerEntry&) const = default;
 };
 

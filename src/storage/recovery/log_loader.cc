@@ -15,6 +15,8 @@
 #include "storage/recovery/damaged_files.h"
 #include "storage/recovery/guarded_load.h"
 #include "storage/recovery/orphaned_aborts.h"
+#include "storage/recovery/remote_epoch_file.h"
+#include "storage/recovery/tiered_load.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -29,6 +31,7 @@ struct Inventory {
   std::vector<std::string> odd;
   bool damaged = false;  // something was kept
   bool epochs = false;
+  bool remote_epochs = false;
   bool partition_metadata = false;
 };
 
@@ -40,6 +43,7 @@ Inventory take_inventory(const std::vector<io::DirectoryEntry>& entries) {
     if (entry.name == kDamagedDirectory) inventory.damaged = true;
     if (entry.kind != io::DirectoryEntry::Kind::file) continue;
     if (entry.name == kLeaderEpochCheckpoint) inventory.epochs = true;
+    if (entry.name == kRemoteEpochCheckpoint) inventory.remote_epochs = true;
     if (entry.name == kPartitionMetadata) inventory.partition_metadata = true;
     const SegmentFileName parsed = parse_segment_file_name(entry.name);
     if (is_odd(parsed)) inventory.odd.push_back(entry.name);
@@ -119,8 +123,12 @@ class Loader {
     log.epochs.defer_writes();
     log.directory_is_new = directory_is_new_;
     if (inventory.partition_metadata) log.topic_id = TRY(topic_id());
+    const bool is_switched_off = options_.config.is_tiering_switched_off();
+    may_be_tiered_ = options_.config.remote_storage_enable || (inventory.remote_epochs && !is_switched_off);
+    const bool may_lack_head = may_be_tiered_ || is_switched_off;
 
     if (options_.guard != nullptr) {
+      options_.guard->note_config(options_.config);
       if (const std::optional<EpochEntry> last = log.epochs.latest())
         options_.guard->note_latest_epoch(last->epoch, clean());
       const std::optional<EpochEntry> first = log.epochs.earliest();
@@ -132,7 +140,7 @@ class Loader {
     }
     TRY(open_segments(log, inventory));
     if (!clean()) {
-      report_.unflushed_gap = find_lost_first_segment(log);
+      report_.unflushed_gap = may_lack_head ? std::nullopt : find_lost_first_segment(log);
       if (report_.unflushed_gap) TRY(check_gap(*report_.unflushed_gap, log.segments.front()->base_offset()));
       TRY(recover_unflushed(log));
     }
@@ -145,12 +153,19 @@ class Loader {
     if (options_.guard != nullptr && options_.guard->health().unordered_below > log.segments.front()->base_offset() &&
         report_.segments_recovered > 0) {
       TRY(replay_unordered_epochs(log));
+      epochs_lost_ = true;
     }
     TRY(log.epochs.truncate_from_end(log.log_end));
-    log.log_start = std::max(options_.log_start_checkpoint, log.segments.front()->base_offset());
+    if (may_be_tiered_) {
+      const EpochSource source = epochs_lost_ ? EpochSource::batches : EpochSource::file;
+      TRY(find_tiered_start(environment_, directory_, options_, source, log));
+    } else {
+      log.log_start = std::max(options_.log_start_checkpoint, log.segments.front()->base_offset());
+      if (inventory.remote_epochs) TRY(remove_remote_epoch_file(fs_, directory_));
+    }
     // As in Kafka's LogLoader, only the checkpointed start counts here, not the first segment. A tiered log starts
     // below its local segments, and Kafka deletes the remote segments of epochs that are not in this file.
-    TRY(log.epochs.truncate_from_start(options_.log_start_checkpoint));
+    TRY(log.epochs.truncate_from_start(is_switched_off ? log.log_start : options_.log_start_checkpoint));
     TRY(reload_producers(log));
     if (inventory.damaged) TRY(finish_interrupted(fs_, directory_));
     return log;
@@ -404,6 +419,14 @@ class Loader {
     return {};
   }
 
+  // Where a log without segments continues. At its start, a tiered log would reuse the offsets of its remote records. A
+  // replica goes back there all the same, because the others have what it has lost.
+  Offset base_of_empty_log(const LoadedLog& log) const {
+    const Offset start = options_.log_start_checkpoint;
+    if (!may_be_tiered_ || options_.guard != nullptr) return start;
+    return std::max(start, log.snapshots.latest().value_or(start));
+  }
+
   Result<void> find_log_end(LoadedLog& log) {
     std::optional<Segment::End> end;
     const Offset known_end = std::max(options_.recovery_point_checkpoint, options_.high_watermark_checkpoint);
@@ -411,7 +434,7 @@ class Loader {
       environment_.logger->warn(
           "{} had records up to offset {} according to the checkpoints, but has no segments. It "
           "starts again empty at offset {}. If you have a copy, stop the broker and put it back",
-          directory_, known_end, options_.log_start_checkpoint);
+          directory_, known_end, base_of_empty_log(log));
     }
     if (!log.segments.empty()) end = TRY(log.segments.back()->find_end());
     if (options_.guard != nullptr) TRY(guard_end(options_, log, end));
@@ -435,9 +458,9 @@ class Loader {
       }
     }
     if (!end) {
-      log.segments.push_back(TRY(Segment::create(fs_, directory_, options_.log_start_checkpoint, settings(),
-                                                 environment_.clock->now(), Segment::IndexFiles::at_once)));
-      log.log_end = options_.log_start_checkpoint;
+      log.log_end = base_of_empty_log(log);
+      log.segments.push_back(TRY(Segment::create(fs_, directory_, log.log_end, settings(), environment_.clock->now(),
+                                                 Segment::IndexFiles::at_once)));
       log.active_end = FilePosition{0};
       log.recovery_point = std::min(options_.recovery_point_checkpoint, log.log_end);
       return {};
@@ -494,6 +517,7 @@ class Loader {
   bool directory_is_new_ = false;
   bool epochs_lost_ = false;  // or wrong: to be read from the batches
   bool epochs_wrong_ = false;
+  bool may_be_tiered_ = false;
   std::optional<ProducerState> unsaved_producers_;  // see RecoveryContext
   std::optional<Offset> overflowed_;                // the base of a segment that must be split
 };

@@ -33,6 +33,9 @@ struct LoadedLog {
   bool directory_is_new = false;  // its name in the log directory is not synced yet
   // The producer snapshot that recovery wrote at the log end. The first flush must sync it and the directory.
   std::optional<Offset> unsynced_snapshot = std::nullopt;
+  // See LogTiering.
+  bool is_tiered = false;
+  bool has_lost_remote_epochs = false;
 };
 
 Result<LoadedLog> load_log(const LogEnvironment& environment, const io::Path& directory, const OpenOptions& options,

@@ -8,6 +8,7 @@
 
 #include "storage/directory_files.h"
 #include "storage/recovery/log_loader.h"
+#include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/readable_batches.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -286,6 +287,12 @@ Result<Offset> HeldLog::log_start() {
   return std::max(checkpoints().log_start, segments_->empty() ? Offset{0} : *segments_->begin());
 }
 
+bool HeldLog::is_tiered() {
+  const MutexLock lock(files_mu_);
+  return config_.remote_storage_enable ||
+         (!config_.is_tiering_switched_off() && has_remote_epoch_file(fs_, directory_));
+}
+
 Result<std::optional<LogTip>> HeldLog::find_last_batch() {
   for (const Offset base : std::vector(segments_->rbegin(), segments_->rend())) {
     const SegmentSurvey& found = *TRY(survey(base));
@@ -496,7 +503,7 @@ Result<void> HeldLog::note_lost_end() {
 // The producer snapshots above `outdated_from` describe records that are gone. So does the whole epoch file if it is 0.
 Result<void> HeldLog::install(std::set<Offset> replaced, std::optional<Offset> outdated_from) {
   std::vector<std::string> outdated;
-  if (outdated_from == Offset{0}) outdated.emplace_back(kLeaderEpochCheckpoint);
+  if (outdated_from == Offset{0}) outdated = {kLeaderEpochCheckpoint, kRemoteEpochCheckpoint};
   for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
     const SegmentFileName name = parse_segment_file_name(entry.name);
     if (outdated_from && name.offset > outdated_from && name.kind != SegmentFileKind::log)

@@ -78,6 +78,7 @@ void SegmentScrub::begin_txn_audit(const Segment& segment, Offset first_base, Of
   const auto snapshot = read_sound_snapshot(fs_, io::Path(io::parent_of(path)), base_offset_);
   if (!content || !snapshot) return;
   txn_index_.emplace(first_base, log_start, base_offset_).begin_segment(base_offset_, end_offset_, std::move(*content));
+  txn_index_->keep_remote_records(log_start);
   if (*snapshot) txn_index_->see_snapshot(base_offset_, **snapshot);
 }
 

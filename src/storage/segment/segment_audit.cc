@@ -70,6 +70,8 @@ Result<AuditedTxnIndex> audit_txn_index(io::FileSystem& fs, const io::Path& dire
   std::size_t step = 1;
   while (true) {
     TxnIndexAudit audit(first_base, log_start, segments[from]->base_offset());
+    // The start of a log lies below its first segment only if it is tiered.
+    audit.keep_remote_records(log_start);
     TxnIndexVerdict verdict;
     bool can_start = true;
     for (std::size_t i = from; i <= index; ++i) {

@@ -16,7 +16,7 @@ Result<CleanableFacts> CleanerAccess::cleanable_facts(std::optional<Offset> chec
   CleanableFacts facts;
   facts.checkpoint = checkpoint;
   // The end is loaded before the list, so segments that a roll adds in between lie above it.
-  facts.log_start = segments_.log_start();
+  facts.log_start = segments_.local_start();
   facts.log_end = segments_.end().offset;
   facts.last_stable = segments_.last_stable(segments_.high_watermark());
   const auto list = segments_.published();

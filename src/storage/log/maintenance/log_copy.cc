@@ -10,6 +10,7 @@
 #include "storage/directory_files.h"
 #include "storage/health/replica_health.h"
 #include "storage/recovery/damaged_files.h"
+#include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/segment.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -183,6 +184,7 @@ Result<void> complete_log_copy(io::FileSystem& fs, const LogCopySource& source, 
   std::vector<std::string> names;
   for (const Offset offset : snapshots) names.push_back(segment_file_name(offset, kSnapshotSuffix));
   names.emplace_back(kLeaderEpochCheckpoint);
+  names.emplace_back(kRemoteEpochCheckpoint);
   names.emplace_back(kReplicaHealthFile);
   names.emplace_back(kPartitionMetadata);  // last, because it marks the copy as complete
   for (const std::string& name : names) {

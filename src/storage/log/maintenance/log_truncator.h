@@ -12,6 +12,8 @@
 
 namespace cordwood::storage {
 
+struct RestartPoint;
+
 class LogTruncator {
  public:
   LogTruncator(LogContext& context, LogSegments& segments, LogLedger& ledger, LogDurability& durability,
@@ -23,18 +25,32 @@ class LogTruncator {
   Result<void> truncate_fully_and_start_at(Offset offset) EXCLUDES(kFilesLock, kAppendLock);
   Result<void> advance_log_start(Offset to) EXCLUDES(kAppendLock);
 
+  // Replaces all local segments of a tiered log with an empty one.
+  Result<void> restart_at(const RestartPoint& point) EXCLUDES(kFilesLock, kAppendLock);
+
   // Moves the log start in memory, without comparing it with the high watermark. It never moves back.
   Result<void> move_log_start(Offset to) REQUIRES(kAppendLock);
+  // Notes that the records below `to` are only in remote storage from here on, and need no recovery.
+  void move_local_start(Offset to) REQUIRES(kAppendLock);
+  // Decides whether the log is tiered under its current settings. Switching tiering off moves the log start.
+  void follow_tiering_settings() REQUIRES(kAppendLock);
 
  private:
   enum class Extent { from_offset, as_follower, whole_log };
 
-  Result<void> truncate(Offset offset, Extent extent) EXCLUDES(kFilesLock, kAppendLock);
-  Result<void> change_files(Offset offset, Extent extent) EXCLUDES(kFilesLock, kAppendLock);
+  // With `point`, the extent must be whole_log.
+  Result<void> truncate(Offset offset, Extent extent, const RestartPoint* point = nullptr)
+      EXCLUDES(kFilesLock, kAppendLock);
+  Result<void> change_files(Offset offset, Extent extent, const RestartPoint* point) EXCLUDES(kFilesLock, kAppendLock);
   Result<void> remove_from(Offset offset, Extent extent) REQUIRES(kFilesLock, kAppendLock);
   // How many of the leading segments stay.
   Result<std::size_t> count_kept(Offset offset, Extent extent) const REQUIRES(kAppendLock);
   Result<void> remove_all(Offset new_start) REQUIRES(kFilesLock, kAppendLock);
+  // Where a tiered log continues if a truncation to `offset` leaves it no local record.
+  Result<RestartPoint> point_after_truncation(Offset offset, Extent extent) const REQUIRES(kAppendLock);
+  Result<void> replace_local_log(const RestartPoint& point) REQUIRES(kFilesLock, kAppendLock);
+  Result<void> remove_local_files(Offset next_offset) REQUIRES(kFilesLock, kAppendLock);
+  Result<void> start_empty_segment(Offset base) REQUIRES(kFilesLock, kAppendLock);
 
   LogContext& context_;
   LogSegments& segments_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/log/tiering/boundary_snapshot.h"
+#include "storage/log/tiering/remote_epochs.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
@@ -26,14 +28,30 @@ Result<void> fill_largest_timestamp(RetentionSegment& facts, const Segment& segm
   return {};
 }
 
+// Returns whether the file was written.
+Result<bool> written_unless_short(const Result<void>& written) {
+  if (!written && !is_shortage(written.error())) return written.error();
+  return written.has_value();
+}
+
 }  // namespace
 
-Result<RetentionEnforcer::Finding> RetentionEnforcer::judge(const SegmentList& list, Offset log_end, TimestampMs now,
+RetentionLimits RetentionEnforcer::limits() const {
+  const LogConfig config = context_.config();
+  RetentionLimits limits = RetentionLimits::of(config);
+  // The total limits would move the log start past remote records that nobody has given up.
+  if (segments_.is_tiered() && !config.remote_storage_enable) limits.is_local = true;
+  return limits;
+}
+
+Result<RetentionEnforcer::Finding> RetentionEnforcer::judge(const SegmentList& list, Offset log_end,
+                                                            Offset uploaded_end, TimestampMs now,
                                                             std::vector<RetentionVerdict>* deletable) const {
-  const RetentionLimits limits = RetentionLimits::of(context_.config());
+  const RetentionLimits limits = this->limits();
   const bool has_size_limit = limits.deletes && limits.retention_bytes >= ByteCount{0};
   RetentionWalk walk(limits, segments_.log_start(), segments_.high_watermark(),
                      has_size_limit ? total_log_size(list) : ByteCount{0}, now);
+  walk.set_uploaded_end(uploaded_end);
   Finding finding;
   for (; finding.deletable < list.size(); ++finding.deletable) {
     RetentionSegment facts = facts_of(list, finding.deletable, log_end);
@@ -53,16 +71,20 @@ Result<bool> RetentionEnforcer::retention_due(TimestampMs now) {
   const Finding finding = TRY(steps_.missing_files.retry([&] {
     const Offset log_end = segments_.end().offset;
     const auto list = segments_.published();
-    return judge(*list, log_end, now, nullptr);
+    return judge(*list, log_end, segments_.uploaded_end(), now, nullptr);
   }));
+  if (needs_roll(finding)) return true;
   if (finding.deletable == 0 && finding.first_kept) warn_if_held_up(*finding.first_kept);
   return finding.deletable > 0;
 }
 
 // The oldest segment holds up all later ones if a future timestamp, the high watermark or a missing roll keeps it.
 void RetentionEnforcer::warn_if_held_up(const RetentionVerdict& oldest) {
+  const bool awaits_upload_in_vain =
+      oldest.hold == RetentionHold::not_uploaded && !context_.config().remote_storage_enable;
   const bool is_held_up = oldest.hold == RetentionHold::future_timestamp ||
-                          oldest.hold == RetentionHold::above_high_watermark || oldest.awaits_roll();
+                          oldest.hold == RetentionHold::above_high_watermark || awaits_upload_in_vain ||
+                          (oldest.awaits_roll() && !oldest.limits.is_local);
   if (!is_held_up) return;
   const MonotonicNs now = context_.clock().monotonic();
   {
@@ -74,14 +96,59 @@ void RetentionEnforcer::warn_if_held_up(const RetentionVerdict& oldest) {
   context_.logger().warn("retention: {}: {}", context_.partition().to_string(), describe(oldest));
 }
 
+bool RetentionEnforcer::needs_roll(const Finding& finding) const {
+  const std::optional<RetentionVerdict>& kept = finding.first_kept;
+  return kept && kept->segment.active && kept->hold == RetentionHold::not_uploaded &&
+         context_.config().remote_storage_enable;
+}
+
+Result<std::optional<Offset>> RetentionEnforcer::roll_for_upload(TimestampMs now) {
+  AppendLock lock(segments_.locks(), LockHold::across_io);
+  TRY(context_.lifecycle().check_open());
+  const Offset log_end = segments_.end().offset;
+  // The active segment of a follower may be in remote storage already. It is rolled like any other, and then deleted.
+  const Offset uploaded_end = std::min(segments_.uploaded_end(), segments_.active().base_offset());
+  const Finding finding = TRY(judge(segments_.list(), log_end, uploaded_end, now, nullptr));
+  if (!needs_roll(finding) || log_end == segments_.active().base_offset()) return std::optional<Offset>();
+  return TRY(written_unless_short(steps_.roller.roll(log_end))) ? std::optional(log_end) : std::nullopt;
+}
+
+// A full disk must not keep retention from freeing space, unless the file lacks an epoch of the deleted batches.
+Result<bool> RetentionEnforcer::save_epochs_below(Offset end) {
+  LogEpochs& epochs = ledger_.epochs();
+  if (TRY(written_unless_short(epochs.save(context_.fs(), context_.directory())))) return true;
+  const auto in_file = read_epoch_checkpoint(context_.fs(), io::join(context_.directory(), kLeaderEpochCheckpoint));
+  const std::vector<EpochEntry> saved = in_file ? epochs_before(*in_file, end) : std::vector<EpochEntry>();
+  return !saved.empty() && saved.back().epoch == epochs.epoch_of(end - OffsetDelta{1});
+}
+
+Result<Offset> RetentionEnforcer::prepare_local_deletion(TimestampMs now) {
+  const Offset log_end = segments_.end().offset;
+  const auto list = segments_.published();
+  if (list->empty()) return context_.lifecycle().rejection();
+  const Offset uploaded_end = std::min(segments_.uploaded_end(), list->back()->base_offset());
+  const std::size_t count =
+      std::min(TRY(judge(*list, log_end, uploaded_end, now, nullptr)).deletable, list->size() - 1);
+  const Offset new_base = (*list)[count]->base_offset();
+  if (count == 0 || new_base <= segments_.log_start() || !TRY(save_epochs_below(new_base))) return Offset{0};
+  TRY(secure_boundary_snapshot(context_, segments_, ledger_, *list, count));
+  TRY(written_unless_short(
+      update_remote_epoch_file(context_.fs(), context_.directory(), segments_, ledger_.epochs(), new_base)));
+  // A load takes the first segment that it finds for the local start, so no later one may lack its name.
+  TRY(context_.fs().sync_directory(context_.directory()));
+  return new_base;
+}
+
 // Decides again under the lock, where the list, the end and the configuration cannot change.
-Result<RetentionEnforcer::Deletion> RetentionEnforcer::remove_from_list(TimestampMs now) {
+Result<RetentionEnforcer::Deletion> RetentionEnforcer::remove_from_list(TimestampMs now, Offset prepared_end) {
   AppendLock lock(segments_.locks(), LockHold::across_io);
   TRY(context_.lifecycle().check_open());
   Deletion deletion;
   const Offset log_end = segments_.end().offset;
-  std::size_t count = TRY(judge(segments_.list(), log_end, now, &deletion.verdicts)).deletable;
+  const Offset uploaded_end = std::min(segments_.uploaded_end(), prepared_end);
+  std::size_t count = TRY(judge(segments_.list(), log_end, uploaded_end, now, &deletion.verdicts)).deletable;
   if (count == 0) return deletion;
+  const bool is_local = deletion.verdicts.front().limits.is_local;
   if (count == segments_.list().size()) {
     const Result<void> rolled = steps_.roller.roll(log_end);
     if (rolled) {
@@ -99,7 +166,11 @@ Result<RetentionEnforcer::Deletion> RetentionEnforcer::remove_from_list(Timestam
   deletion.segments.assign(list.begin(), first_kept);
   if (count > 0) deleting_from_.store(list.front()->base_offset());
   // Readers see the new start before the segments leave the list, so none of them looks for a deleted offset.
-  TRY(steps_.truncator.move_log_start((*first_kept)->base_offset()));
+  if (is_local) {
+    steps_.truncator.move_local_start((*first_kept)->base_offset());
+  } else {
+    TRY(steps_.truncator.move_log_start((*first_kept)->base_offset()));
+  }
   segments_.publish(SegmentList(first_kept, list.end()));
   deletion.snapshots = ledger_.forget_snapshots(deletion.segments);
   return deletion;
@@ -107,8 +178,19 @@ Result<RetentionEnforcer::Deletion> RetentionEnforcer::remove_from_list(Timestam
 
 Result<RetentionEnforcer::Deletion> RetentionEnforcer::delete_segments(TimestampMs now) {
   FilesLock files_lock(segments_.locks());
-  Deletion deletion = TRY(remove_from_list(now));
+  std::optional<Offset> rolled_for_upload;
+  Offset prepared_end{0};
+  if (limits().is_local) {
+    rolled_for_upload = TRY(roll_for_upload(now));
+    prepared_end = TRY(prepare_local_deletion(now));
+  }
+  Deletion deletion = TRY(remove_from_list(now, prepared_end));
+  if (!deletion.rolled_to) deletion.rolled_to = rolled_for_upload;
   if (deletion.segments.empty()) return deletion;
+  // With this file, a crash in the next steps would leave a log that seems to start in remote storage.
+  if (segments_.was_tiered() && segments_.local_start() == segments_.log_start()) {
+    TRY(remove_remote_epoch_file(context_.fs(), context_.directory()));
+  }
   // Only the name of the first segment tells where the log starts, and that of an empty one where it ends.
   if (deletion.rolled_to) TRY(context_.fs().sync_directory(context_.directory()));
   TRY(steps_.deleter.retire(deletion.segments, deletion.snapshots));
@@ -142,8 +224,9 @@ Result<std::vector<RetentionVerdict>> RetentionEnforcer::apply_retention(Timesta
     context_.logger().info("retention: {}: {}", context_.partition().to_string(), describe(verdict));
   }
   if (!deletion->segments.empty()) {
-    context_.logger().info("retention: {} now starts at offset {}", context_.partition().to_string(),
-                           segments_.log_start());
+    const Offset local_start = segments_.local_start();
+    context_.logger().info("retention: {} now starts at offset {}{}", context_.partition().to_string(), local_start,
+                           segments_.log_start() < local_start ? " on the disk" : "");
   }
   return std::move(deletion->verdicts);
 }
@@ -152,8 +235,8 @@ Result<std::vector<RetentionVerdict>> RetentionEnforcer::explain_retention(Times
   return steps_.missing_files.retry([&]() -> Result<std::vector<RetentionVerdict>> {
     const Offset log_end = segments_.end().offset;
     const auto list = segments_.published();
-    RetentionWalk walk(RetentionLimits::of(context_.config()), segments_.log_start(), segments_.high_watermark(),
-                       total_log_size(*list), now);
+    RetentionWalk walk(limits(), segments_.log_start(), segments_.high_watermark(), total_log_size(*list), now);
+    walk.set_uploaded_end(segments_.uploaded_end());
     std::vector<RetentionVerdict> verdicts;
     for (std::size_t i = 0; i < list->size(); ++i) {
       const Segment& segment = *(*list)[i];

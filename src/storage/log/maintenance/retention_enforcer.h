@@ -1,6 +1,9 @@
 // Applies the rule of storage/log/retention.h to the segments of a log. The public methods implement those of
 // PartitionLog with the same names.
 //
+// With the local limits of a tiered log, a deletion leaves the log start, the leader epochs and the producers as they
+// are. The last two are made durable first, because no recovery can find them in deleted batches.
+//
 // Thread safety: any thread.
 #pragma once
 
@@ -55,10 +58,19 @@ class RetentionEnforcer {
   };
   static constexpr Offset kNotDeleting{INT64_MAX};
 
+  RetentionLimits limits() const;
   // Walks `list` up to the first segment that is kept. Adds the verdicts before it to `deletable`, which may be null.
-  Result<Finding> judge(const SegmentList& list, Offset log_end, TimestampMs now,
+  // Local limits delete nothing from `uploaded_end` on.
+  Result<Finding> judge(const SegmentList& list, Offset log_end, Offset uploaded_end, TimestampMs now,
                         std::vector<RetentionVerdict>* deletable) const;
-  Result<Deletion> remove_from_list(TimestampMs now) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
+  // Whether the active segment exceeds a local limit. It can be uploaded and deleted only after a roll.
+  bool needs_roll(const Finding& finding) const;
+  // Returns the new base offset if it has rolled.
+  Result<std::optional<Offset>> roll_for_upload(TimestampMs now) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
+  // Returns the offset below which local limits may delete segments.
+  Result<Offset> prepare_local_deletion(TimestampMs now) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
+  Result<bool> save_epochs_below(Offset end) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
+  Result<Deletion> remove_from_list(TimestampMs now, Offset prepared_end) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
   Result<Deletion> delete_segments(TimestampMs now) EXCLUDES(kFilesLock, kAppendLock);
   void warn_if_held_up(const RetentionVerdict& oldest);
 

@@ -91,7 +91,7 @@ Result<void> LogReader::read(const ReadOptions& options, ReadMode mode, LookupTr
   if (trace != nullptr) trace_read_bounds(*trace, from, result, is_in_range ? list[index].get() : nullptr);
   if (!is_in_range) {
     return Error{Errc::out_of_range, fmt::format("{}: offset {} is not in [{}, {}]", partition_.to_string(), from,
-                                                 result.log_start_offset, log_end.offset)};
+                                                 segments_.local_start(), log_end.offset)};
   }
   const Offset limit = read_limit_offset(options.limit, result);
   result.in_older_segment = list[index]->base_offset() < log_end.segment_base;

@@ -7,6 +7,7 @@
 #include "storage/health/log_integrity.h"
 #include "storage/index/lookup_trace.h"
 #include "storage/log/read/time_lookup.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/repair/checked_reads.h"
 #include "storage/segment/open_files.h"
 
@@ -78,14 +79,41 @@ Result<ReadResult> RepairingReader::read_and_verify(const ReadOptions& options, 
                       fmt::format("a batch has an invalid length; reading continues at offset {}", *read.skipped_to));
   }
   TRY(std::move(found));
-  while (read.unverified != nullptr) {
-    TRY(verifier_.verify(*read.unverified));
-    TRY(reader.resume(read, ReadMode::may_wait));
-  }
+  TRY(finish_aborted_search(reader, read));
   if (read.index_is_suspect) context_.listeners().request_repair();
   ReadResult result = read.result;  // a copy, because `read` is verified through the open file
   release_range_descriptor(options, read, result.range);
   return result;
+}
+
+Result<void> RepairingReader::finish_aborted_search(const LogReader& reader, LogRead& read) {
+  while (read.unverified != nullptr) {
+    TRY(verifier_.verify(*read.unverified));
+    TRY(reader.resume(read, ReadMode::may_wait));
+  }
+  return {};
+}
+
+Result<LocalAborts> RepairingReader::aborted_transactions(Offset from, Offset end) {
+  return missing_files_.retry([&]() -> Result<LocalAborts> {
+    const LogReader reader(context_.partition(), segments_);
+    while (true) {
+      TRY(context_.lifecycle().check_not_failed());
+      if (context_.integrity().needs_repair()) {
+        return Error{Errc::closed, fmt::format("{} is being repaired", context_.partition().to_string())};
+      }
+      LogRead read;
+      read.search = {.list = segments_.published(), .from = from, .end = end};
+      if (read.search.list->empty()) return context_.lifecycle().rejection();
+      TRY(reader.resume(read, ReadMode::may_wait));
+      TRY(finish_aborted_search(reader, read));
+      // The index of a segment that has left the log meanwhile was used without a verification.
+      const Offset first_base = read.search.list->front()->base_offset();
+      const auto current = segments_.published();
+      if (current->empty() || current->front()->base_offset() != first_base) continue;
+      return LocalAborts{first_base, std::move(read.result.aborted)};
+    }
+  });
 }
 
 Result<bool> RepairingReader::read_if_cached(const ReadOptions& options, LookupTrace* trace, ReadResult& into) const {

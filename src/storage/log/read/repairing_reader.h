@@ -16,6 +16,8 @@
 
 namespace cordwood::storage {
 
+struct LocalAborts;
+
 class RepairingReader {
  public:
   RepairingReader(LogContext& context, const LogSegments& segments, TxnIndexVerifier& verifier,
@@ -31,8 +33,12 @@ class RepairingReader {
       EXCLUDES(kAppendLock);
   Result<std::optional<FoundRecord>> find_max_timestamp(std::optional<ByteCount> max_batch_bytes = {})
       EXCLUDES(kAppendLock);
+  // Implements LogTiering::aborted_transactions().
+  Result<LocalAborts> aborted_transactions(Offset from, Offset end) EXCLUDES(kFilesLock, kAppendLock);
 
  private:
+  // Continues a search for aborted transactions until it needs no more verifications.
+  Result<void> finish_aborted_search(const LogReader& reader, LogRead& read);
   Result<ReadResult> read_and_verify(const ReadOptions& options, LookupTrace* trace, LogRead& read);
   // Reads a watched log. Whatever is wrong with its records is reported, and the read fails with Errc::closed.
   Result<ReadResult> read_replica(const ReadOptions& options, LookupTrace* trace);

@@ -69,6 +69,13 @@ Result<void> LogEpochs::clear() {
   return cache_.clear();
 }
 
+Result<void> LogEpochs::replace(const std::vector<EpochEntry>& entries, Offset log_start) {
+  last_assigned_.reset();
+  MutexLock lock(mu_);
+  TRY(cache_.replace(entries));
+  return cache_.truncate_from_start(log_start);
+}
+
 bool LogEpochs::is_saved() const {
   MutexLock lock(mu_);
   return !cache_.is_unwritten();

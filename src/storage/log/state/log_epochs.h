@@ -34,6 +34,8 @@ class LogEpochs {
   Result<void> truncate_from_start(Offset start) REQUIRES(kAppendLock);
   Result<void> truncate_from_end(Offset end) REQUIRES(kAppendLock);
   Result<void> clear() REQUIRES(kAppendLock);
+  // Takes `entries`, which must ascend, from `log_start` on. No reader sees a state in between.
+  Result<void> replace(const std::vector<EpochEntry>& entries, Offset log_start) REQUIRES(kAppendLock);
 
   // Whether leader-epoch-checkpoint is up to date.
   bool is_saved() const;

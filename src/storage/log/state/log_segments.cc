@@ -14,10 +14,26 @@ ByteCount total_log_size(const SegmentList& list) {
 LogSegments::LogSegments(SegmentList list, const LogEnd& end, Offset log_start, Offset high_watermark)
     : end_(end),
       log_start_(log_start),
-      high_watermark_(std::clamp(high_watermark, log_start, std::max(log_start, end.offset))),
+      high_watermark_(std::max({std::min(high_watermark, end.offset), log_start, list.front()->base_offset()})),
       list_(std::make_shared<const SegmentList>(std::move(list))),
       active_(list_->back().get()) {
   published_.store(list_);
+}
+
+Offset LogSegments::local_start() const {
+  // Retention moves the log start before it publishes the list, so the list is loaded first.
+  const auto list = published();
+  const Offset start = log_start();
+  return list->empty() ? start : std::max(start, list->front()->base_offset());
+}
+
+void LogSegments::set_tiered(bool is_tiered) {
+  is_tiered_.store(is_tiered, std::memory_order_release);
+  if (is_tiered) {
+    was_tiered_.store(true, std::memory_order_release);
+  } else {
+    set_uploaded_end(Offset{0});
+  }
 }
 
 std::vector<SegmentInfo> LogSegments::describe() const {

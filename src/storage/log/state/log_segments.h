@@ -37,7 +37,7 @@ ByteCount total_log_size(const SegmentList& list);
 
 class LogSegments {
  public:
-  // `list` must not be empty. The high watermark is clamped to [log_start, end.offset].
+  // `list` must not be empty. The high watermark is clamped to [local_start(), end.offset].
   LogSegments(SegmentList list, const LogEnd& end, Offset log_start, Offset high_watermark);
 
   LogLocks& locks() const { return locks_; }
@@ -54,6 +54,14 @@ class LogSegments {
     const Offset unstable = first_unstable_.load(std::memory_order_acquire);
     return unstable >= Offset{0} && unstable < high_watermark ? unstable : high_watermark;
   }
+  // The first offset on the disk that may be read. It is above the log start only in a tiered log.
+  Offset local_start() const;
+  // See LogTiering for the next three.
+  bool is_tiered() const { return is_tiered_.load(std::memory_order_acquire); }
+  // After the highest remote offset, or 0 while that is unknown.
+  Offset uploaded_end() const { return uploaded_end_.load(std::memory_order_acquire); }
+  // Whether the load found no epochs for the remote records. They may have been restored or outlived since.
+  bool has_lost_remote_epochs() const { return has_lost_remote_epochs_.load(std::memory_order_acquire); }
   // May read the disk, for the largest timestamps.
   std::vector<SegmentInfo> describe() const;
 
@@ -83,6 +91,15 @@ class LogSegments {
   // The first offset of the earliest transaction that is open or not replicated. It is raised to the log start.
   void set_first_unstable(std::optional<Offset> offset) REQUIRES(kAppendLock);
 
+  // A log that is not tiered forgets how far it was uploaded.
+  void set_tiered(bool is_tiered) REQUIRES(kAppendLock);
+  // Whether the log has been tiered at any time since it was opened.
+  bool was_tiered() const { return was_tiered_.load(std::memory_order_acquire); }
+  void set_uploaded_end(Offset end) REQUIRES(kAppendLock) { uploaded_end_.store(end, std::memory_order_release); }
+  void set_lost_remote_epochs(bool are_lost) REQUIRES(kAppendLock) {
+    has_lost_remote_epochs_.store(are_lost, std::memory_order_release);
+  }
+
   // The cleaner and the mover compare this number to find out whether bytes that they have read are still valid.
   std::uint64_t truncations() const REQUIRES(kAppendLock) { return truncations_; }
   void count_truncation() REQUIRES(kAppendLock) { ++truncations_; }
@@ -95,6 +112,10 @@ class LogSegments {
   std::atomic<Offset> log_start_;
   std::atomic<Offset> high_watermark_;
   std::atomic<Offset> first_unstable_{kAllStable};
+  std::atomic<Offset> uploaded_end_{Offset{0}};
+  std::atomic<bool> is_tiered_{false};
+  std::atomic<bool> was_tiered_{false};
+  std::atomic<bool> has_lost_remote_epochs_{false};
 
   mutable LogLocks locks_;
   std::shared_ptr<const SegmentList> list_ GUARDED_BY(kAppendLock);

@@ -61,8 +61,8 @@ class LogTiering {
   // --- positions ---
 
   // True if remote.storage.enable is set. A log that starts before its local segments also stays tiered under settings
-  // that do not mention tiering: it then deletes nothing above its log start. LogConfig::is_tiering_switched_off() ends
-  // that, and moves the log start to the local start as soon as the log gets those settings.
+  // that do not mention tiering: its retention then never moves the log start. LogConfig::is_tiering_switched_off()
+  // ends that, and moves the log start to the local start as soon as the log gets those settings.
   bool is_tiered() const;
   // The first offset that can be read from the disk. It is never below the log start.
   Offset local_start_offset() const;
@@ -76,7 +76,8 @@ class LogTiering {
   // Counts the truncations of this log. Read it before the epochs or the segment on which a result will rest.
   std::uint64_t truncations() const;
   // Every record from the log start up to `offset` must be in a finished remote segment of this log's history. The
-  // value may go down. Returns false and changes nothing if the log is not tiered, or if truncations() has changed.
+  // value may go down, and is capped at the last offset of the log. Returns false and changes nothing if the log is not
+  // tiered, or if truncations() has changed.
   bool set_highest_remote_offset(std::optional<Offset> offset, std::uint64_t truncations);
 
   // The local segments that start above the highest remote offset, including the active one. Remote retention adds
@@ -90,10 +91,11 @@ class LogTiering {
   // The segments that may be uploaded at `now`, oldest first (copy_rule.h). The first one holds the offset after the
   // highest remote offset, or else the local start. There are none while copying is disabled. Errors: io, closed.
   Result<std::vector<UploadCandidate>> upload_candidates(TimestampMs now) const;
-  // Flushes the segment and reads all of it. Its indexes are built from the batches, and a missing or corrupt producer
-  // snapshot is rebuilt. A truncation can still shorten `log` later, so compare truncations() before the copy counts.
+  // Flushes the segment and checks the header of every batch; the caller must verify the checksums as it copies. The
+  // indexes are built from the batches, and a missing or corrupt producer snapshot is rebuilt. A truncation can still
+  // shorten `log` later, so compare truncations() before the copy counts.
   // Errors: not_found if the log no longer has that segment; corrupt if the segment is damaged or has lost records;
-  // closed, also after `stop`; io, no_space.
+  // unsupported if its messages have no leader epoch; closed, also after `stop`; io, no_space.
   Result<ClosedSegment> closed_segment(const UploadCandidate& candidate, const std::stop_token& stop = {});
 
   // --- reading ---
@@ -111,6 +113,10 @@ class LogTiering {
   // the remote segments that lead up to the local start. Errors: invalid if they do not ascend or do not fit the local
   // epochs; io, no_space, closed.
   Result<void> restore_remote_epochs(std::span<const EpochEntry> epochs);
+
+  // Brings both files with leader epochs up to date. They stand in for a lost checkpoint of the log start.
+  // Errors: io, no_space, closed.
+  Result<void> save_epochs();
 
   // Empties the log and continues it at `prefix.next_offset`, with the epochs, producers and open transactions of that
   // offset. A crash leaves a part of the old log, an empty log, or the complete result. Call it through

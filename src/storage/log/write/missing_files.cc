@@ -59,7 +59,7 @@ Result<bool> MissingFiles::replace_missing() {
   segments_.locks().expect_io();
   if (!TRY(context_.fs().exists(context_.directory()))) {
     Error gone{Errc::not_found, fmt::format("{} was removed while the broker ran", context_.directory())};
-    context_.integrity().report_corruption(segments_.log_start(), "its directory was removed");
+    context_.integrity().report_corruption(segments_.local_start(), "its directory was removed");
     // The failure of a log that will be repaired needs no advice.
     context_.lifecycle().fail(context_.integrity().is_watched() ? Error{Errc::closed, gone.what} : gone);
     return gone;

@@ -51,6 +51,10 @@ Result<void> SegmentRoller::roll(Offset new_base) {
     TRY(restore_active_file());
     TRY(close_active_segment());
   }
+  // If a power cut took the first segment of a tiered log and left the second, that would look like local retention.
+  if (segments_.is_tiered() && old.base_offset() <= segments_.log_start()) {
+    TRY(context_.fs().sync_directory(context_.directory()));
+  }
   std::shared_ptr<Segment> fresh =
       TRY(Segment::create(context_.fs(), context_.directory(), new_base, context_.segment_settings(),
                           context_.clock().now(), Segment::IndexFiles::with_first_append));

@@ -248,6 +248,7 @@ Result<RegisteredLog> LogLoadScheduler::open_replica(PendingLog& pending, OpenOp
   LoadGuard guard(*env_.fs, pending.path(), {*epoch, deps_.held->cleaned_below(pending)},
                   options.config.cleanup_compact, health);
   options.guard = &guard;
+  guard.note_config(options.config);
   TRY(guard.check_clean_segments());
   Result<RegisteredLog> entry = guard.health().needs_repair()
                                     ? guard.check_unopened(pending.log_start.value_or(Offset{0})).error()

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "storage/full_disk.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -20,6 +21,7 @@ Offset checkpointed_or_zero(std::optional<Offset> entry) {
 
 std::optional<RegisteredLog::InheritedStart> inherited_start_of(const PendingLog& pending, const PartitionLog& log) {
   if (!pending.log_start || *pending.log_start > log.first_segment_base()) return std::nullopt;
+  if (log.tiering().is_tiered() || log.config().is_tiering_switched_off()) return std::nullopt;
   // After a kill, an ordinary log has such an entry too if retention has run since the last checkpoint. Kafka drops
   // that entry, and keeping it over a clean shutdown would make the log look tiered. Only a tiered log gets an entry of
   // 0.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "storage/health/log_integrity.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/repair/segment_scrub.h"
 
 namespace cordwood::storage {
@@ -27,7 +28,7 @@ void LogWatcher::flush_later(std::weak_ptr<PartitionLog> log, Offset end_offset)
 
 void LogWatcher::handle_failure(const PartitionLog& log, const Error& why) {
   if (registry_.is_shutting_down()) return;
-  if (why.code == Errc::not_found) log.integrity().report_corruption(log.log_start_offset(), why.message());
+  if (why.code == Errc::not_found) log.integrity().report_corruption(log.tiering().local_start_offset(), why.message());
   if (const std::optional<std::size_t> directory = directories_.index_of(log.directory())) {
     directories_.report_log_error(*directory, why);
   }
