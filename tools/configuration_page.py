@@ -248,6 +248,8 @@ def render(text: dict[str, Any]) -> str:
             blocks.append(f"Every {kind} setting can change while the broker runs.")
         for title, section in sections[kind].items():
             blocks += [f"### {title}", table(kind_keys, section)]
+            if title in text["notes"]:
+                blocks.append(text["notes"][title])
     for effect, title in zip(("ignored", "rejected"), titles[-2:], strict=True):
         blocks.append(f"## {title}")
         for kind, kind_keys in keys.items():

@@ -21,6 +21,8 @@
 #include "broker/configs/security/provided_values.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
+#include "broker/configs/tiering/plugin_settings.h"
+#include "broker/configs/tiering/tiering_rules.h"
 #include "broker/metadata/image.h"
 
 namespace cordwood::broker {
@@ -31,13 +33,21 @@ using configs::ConfigValue;
 using configs::Effect;
 using Given = std::map<std::string, std::string>;
 
+Given last_values(const std::vector<Setting>& settings) {
+  Given given;
+  for (const Setting& setting : settings) given[setting.key] = setting.value;
+  return given;
+}
+
 Result<void> check_names(const std::vector<Setting>& settings, Logger& logger) {
+  const Given given = last_values(settings);
   std::set<std::string> told;
   for (const Setting& setting : settings) {
     const BrokerKey* key = configs::find_broker_key(setting.key);
     if (key != nullptr && key->effect != Effect::ignored) continue;
     // check_security_settings() checks the keys of listeners.
     if (setting.key.starts_with("config.providers") || setting.key.starts_with("listener.name.")) continue;
+    if (configs::is_tiering_plugin_key(given, setting.key)) continue;  // for finish_remote_log_config()
     std::string place = setting.origin.empty() ? "" : " in " + setting.origin;
     std::string hint;
     if (key == nullptr && !configs::has_free_name(setting.key)) {
@@ -171,18 +181,16 @@ Result<void> check_together(const Config& config) {
                  fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
                              integer("log.cleaner.min.compaction.lag.ms"), integer("log.cleaner.max.compaction.lag.ms"))};
   }
+  if (config.remote_log.is_enabled) {
+    const auto error = configs::check_tiering_defaults(config, nothing_dynamic, configs::DefaultsChecked::at_startup);
+    if (error) return Error{Errc::invalid, *error};
+  }
   if (config.group_min_session_timeout_ms > config.group_max_session_timeout_ms) {
     return Error{Errc::invalid,
                  fmt::format("group.min.session.timeout.ms ({}) must not exceed group.max.session.timeout.ms ({})",
                              config.group_min_session_timeout_ms, config.group_max_session_timeout_ms)};
   }
   return {};
-}
-
-Given last_values(const std::vector<Setting>& settings) {
-  Given given;
-  for (const Setting& setting : settings) given[setting.key] = setting.value;
-  return given;
 }
 
 Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger) {
@@ -194,8 +202,10 @@ Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger)
   TRY(join_node_id_and_broker_id(config.given));
   TRY(check_values(config.given));
   TRY(configs::read_process_roles(config));
-  for (const configs::Binding& binding : configs::config_bindings()) {
-    if (auto value = value_of(config.given, std::string(binding.key))) binding.assign(config, *value);
+  for (const auto bindings : {configs::config_bindings(), configs::remote_log_bindings()}) {
+    for (const configs::Binding& binding : bindings) {
+      if (auto value = value_of(config.given, std::string(binding.key))) binding.assign(config, *value);
+    }
   }
   if (auto dirs = value_of(config.given, "log.dirs")) {
     config.log_dirs = dirs->items;
@@ -213,6 +223,7 @@ Result<Config> make_config(const std::vector<Setting>& settings, Logger& logger)
                 value->text);
   }
   TRY(configs::read_listeners(config.given, config));
+  TRY(configs::finish_remote_log_config(config, logger));
   TRY(configs::finish_cluster_config(config, logger));
   TRY(configs::check_security_settings(config, logger));
   TRY(check_together(config));

@@ -67,18 +67,15 @@ struct RemoteLogConfig {
   // True with remote.log.storage.system.enable=true or with cordwood.remote.storage.
   bool is_enabled = false;
 
-  // configs/tiering/remote_store_settings.h turns these four into the settings of a store.
-  std::string storage_url;  // cordwood.remote.storage
-  std::string storage_manager_class_name;
-  std::map<std::string, std::string> storage_properties;  // rsm.config.*, without the prefix; some are secrets
-  std::map<std::string, std::string> environment;         // the process's AWS_* variables and HOME; some are secrets
+  // The variables that an S3 store reads: HOME and AWS_*. Some are secrets. The store's other settings stay in
+  // Config::given, and configs/tiering/remote_store_settings.h parses them.
+  std::map<std::string, std::string> environment;
 
   // rlmm.config.remote.log.metadata.topic.*. A cluster member has Kafka's defaults of 3 replicas and 2 in sync.
   std::int32_t metadata_topic_num_partitions = 50;
   std::int16_t metadata_topic_replication_factor = 1;
   std::int32_t metadata_topic_min_isr = 1;
   DurationMs metadata_topic_retention_ms{-1};
-  DurationMs metadata_consume_wait_ms{120'000};  // rlmm.config.remote.log.metadata.consume.wait.ms
   ByteCount metadata_custom_metadata_max_bytes{128};
 
   ByteCount index_file_cache_total_size_bytes{1 * GiB};

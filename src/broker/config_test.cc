@@ -144,9 +144,11 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
       "cordwood.inspector.ssl.", "cordwood.inspector.schema."};
   // Share groups, streams groups and client metrics look their settings up by name. Not all of these take effect.
   const std::string_view looked_up_prefixes[] = {"group.share.", "group.streams.", "share.coordinator.",
-                                                 "errors.deadletterqueue.", "telemetry."};
+                                                 "errors.deadletterqueue.", "telemetry.", "cordwood.remote.storage",
+                                                 "remote.log.storage.", "remote.log.metadata.manager."};
   for (const configs::BrokerKey& key : configs::broker_keys()) {
-    bool bound = std::ranges::count(configs::config_bindings(), key.name, &configs::Binding::key) > 0;
+    bool bound = std::ranges::count(configs::config_bindings(), key.name, &configs::Binding::key) > 0 ||
+                 std::ranges::count(configs::remote_log_bindings(), key.name, &configs::Binding::key) > 0;
     bool inherited = std::ranges::any_of(configs::topic_keys(), [&](const configs::TopicKey& topic) {
       return topic.broker_key != nullptr && topic.broker_key == key.name;
     });
@@ -254,7 +256,7 @@ TEST(Config, OnlyWarnsOfKeysThatNobodyKnows) {
   EXPECT_EQ(warnings_of({{"zookeeper.connect", "x"}, {"zookeeper.connect", "y"}}),
             (std::vector<std::string>{"WARN unknown key 'zookeeper.connect' is ignored"}));
   for (const char* key : {"inter.broker.protocol.version", "log.message.format.version", "foo", "",
-                          "listener.name.plaintext.ssl.keystore.locatoin", "rlmm.config.x", "confluent.license"}) {
+                          "listener.name.plaintext.ssl.keystore.locatoin", "confluent.license"}) {
     EXPECT_EQ(warnings_of({{key, "1"}}), (std::vector<std::string>{fmt::format("WARN unknown key '{}' is ignored", key)}));
   }
 }

@@ -9,6 +9,7 @@
 
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/cleaner_options.h"
+#include "broker/configs/config_bindings.h"
 #include "broker/configs/config_value.h"
 #include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
@@ -16,6 +17,7 @@
 #include "broker/configs/security/listener_settings.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
+#include "broker/configs/tiering/plugin_settings.h"
 #include "broker/configs/topic_config_keys.h"
 #include "storage/text_number.h"
 
@@ -59,6 +61,11 @@ bool admits_no_connection(const Config& config, const metadata::Image& image, co
   return value && value->integer == 0;
 }
 
+bool is_dynamic_remote_log_key(std::string_view name) {
+  return std::ranges::count(configs::remote_log_bindings(), name, &configs::Binding::key) > 0 &&
+         configs::find_broker_key(name)->scope != configs::Scope::read_only;
+}
+
 // The Authenticator reads dynamic values too, but only once.
 bool is_read_at_startup(std::string_view name) {
   const configs::BrokerKey* key = configs::find_prefixed_key(name);
@@ -88,7 +95,7 @@ std::optional<std::string_view> reason_for_no_effect(const Config& config, const
   if (is_read_at_startup(name)) return "it is read when the broker starts; restart the broker to apply it";
   const configs::BrokerKey* key = configs::find_broker_key(name);
   if (key != nullptr && key->effect == configs::Effect::quiet) return std::nullopt;
-  if (key != nullptr && key->effect == configs::Effect::acted) {
+  if (key != nullptr ? key->effect == configs::Effect::acted : configs::is_tiering_plugin_key(config.given, name)) {
     return "Cordwood reads it only from server.properties; set it there and restart";
   }
   return "Cordwood does not implement it";
@@ -161,8 +168,19 @@ std::int32_t replica_fetcher_count(const Config& config, const metadata::Image& 
   return std::max(value ? static_cast<std::int32_t>(value->integer) : config.num_replica_fetchers, 1);
 }
 
+RemoteLogConfig remote_log_settings(const Config& config, const metadata::Image& image) {
+  Config applied;
+  applied.remote_log = config.remote_log;
+  for (const configs::Binding& binding : configs::remote_log_bindings()) {
+    if (!is_dynamic_remote_log_key(binding.key)) continue;
+    const auto value = configs::dynamic_broker_value(config, image, std::string(binding.key));
+    if (value) binding.assign(applied, *value);
+  }
+  return std::move(applied.remote_log);
+}
+
 bool is_applied_dynamically(std::string_view key) {
-  if (key == kReplicaFetchersKey) return true;
+  if (key == kReplicaFetchersKey || is_dynamic_remote_log_key(key)) return true;
   for (const char* own :
        {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey, kProducerIdExpirationKey,
         kPartitionVerificationKey, "group.consumer.assignment.interval.ms", "group.consumer.assignor.offload.enable",

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "broker/configs/config_providers.h"
+#include "broker/configs/tiering/remote_store_settings.h"
 #include "storage/manager/log_manager.h"
 
 namespace cordwood::embedding {
@@ -54,6 +56,7 @@ Result<broker::Config> make_config(const std::string& directory, const Settings&
   // Not passed as a property, which would be split at commas.
   config.log_dirs = {directory};
   config.given["log.dirs"] = directory;
+  broker::configs::read_store_variables(config, broker::configs::process_variable);
   return config;
 }
 

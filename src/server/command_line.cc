@@ -28,6 +28,9 @@ constexpr cli::OptionSpec kBrokerOptions[] = {
      .argument = "N",
      .help = "for development: run a cluster of N brokers in this process, on consecutive ports and with its data in "
              "./cordwood-cluster"},
+    {.name = "remote-storage",
+     .argument = "URL",
+     .help = "keep the closed segments of tiered topics in s3://BUCKET/PREFIX or file:///DIR"},
     {.name = "ephemeral",
      .help = "for tests: use a temporary directory and free ports, print one JSON line when ready, and exit when the "
              "parent process exits"},
@@ -58,6 +61,9 @@ constexpr cli::Command kBroker{
         "sets num.partitions. Values may contain ${env:NAME} and ${file:PATH:KEY} placeholders.\n\n"
         "With process.roles=broker and controller.quorum.bootstrap.servers, the broker joins the cluster of those Kafka "
         "controllers.\n\n"
+        "With --remote-storage, a topic with remote.storage.enable=true is tiered, and local.retention.ms limits its "
+        "local copy. For S3, the credentials, the region and the endpoint come from the usual AWS_* variables and files, "
+        "or from rsm.config.* settings.\n\n"
         "The inspector's main settings are cordwood.inspector.listener (HOST:PORT, or empty to turn it off), "
         "cordwood.inspector.token, and cordwood.inspector.actions (true allows changes from the page). It decodes "
         "records with the schemas in the topic _schemas, or with those of cordwood.inspector.schema.registry.url or "
@@ -134,6 +140,17 @@ Result<std::string> parse_data_dir(const std::string& text, const RunBroker& bro
   return text;
 }
 
+// The URL is checked with the other settings of the store.
+Result<std::string> parse_remote_storage(const std::string& text, const RunBroker& broker) {
+  if (java_trimmed(text).empty() || text.starts_with("--")) {
+    return usage("--remote-storage needs s3://BUCKET/PREFIX or file:///DIR");
+  }
+  if (std::ranges::any_of(broker.overrides, [](const auto& each) { return each.first == "cordwood.remote.storage"; })) {
+    return Error{Errc::invalid, "--remote-storage and --override cordwood.remote.storage both name the store; remove one"};
+  }
+  return text;
+}
+
 Result<std::int32_t> parse_broker_count(const std::string& text) {
   const std::optional<std::int32_t> count = cli::parse_number<std::int32_t>(text);
   if (count && *count >= 1 && *count <= node::kMaxLocalBrokers) return *count;
@@ -153,6 +170,9 @@ Result<Command> parse_broker(const std::vector<std::string>& arguments, std::siz
   }
   for (const std::string& text : options->values("override")) broker.overrides.push_back(TRY(parse_override(text)));
   for (const std::string& text : options->values("data-dir")) broker.data_dir = TRY(parse_data_dir(text, broker));
+  for (const std::string& text : options->values("remote-storage")) {
+    broker.remote_storage = TRY(parse_remote_storage(text, broker));
+  }
   for (const std::string& text : options->values("port")) broker.port = TRY(parse_port(text));
   for (const std::string& text : options->values("log-format")) {
     broker.log_format = text == "json" ? LogFormat::json : LogFormat::text;

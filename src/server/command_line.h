@@ -39,6 +39,7 @@ struct RunBroker {
   bool ephemeral = false;
   LogFormat log_format = LogFormat::text;
   std::optional<std::int32_t> brokers;  // of a local cluster; absent for one broker by itself
+  std::optional<std::string> remote_storage;
   bool operator==(const RunBroker&) const = default;
 };
 using Command = std::variant<RunBroker, ShowHelp, ShowVersion>;

@@ -51,6 +51,8 @@ TEST(CommandLine, SaysInOneSentenceWhatIsWrong) {
       {{"--data-dir", "a,b"}, "must not contain a comma"},
       {{"--data-dir", "a", "--override", "log.dirs=b"}, "both set the data directory"},
       {{"--log-format", "xml"}, "text, json"},
+      {{"--remote-storage", " "}, "s3://BUCKET/PREFIX"},
+      {{"--remote-storage", "file:///a", "--override", "cordwood.remote.storage=file:///b"}, "remove one"},
       {{"--topic", "a b"}, "--topic a b: Topic name is invalid"},
       {{"--topic", "a:0"}, "from 1 to 10000, as in --topic a:3"},
       {{"--topic", "a:3:1"}, "from 1 to 10000"},

@@ -3,7 +3,7 @@
 import re
 import subprocess
 
-FLAGS = ["--data-dir", "--port", "--topic", "--ephemeral", "--log-format", "--override"]
+FLAGS = ["--data-dir", "--port", "--topic", "--ephemeral", "--log-format", "--override", "--remote-storage"]
 
 
 def listed_commands(cordwood):

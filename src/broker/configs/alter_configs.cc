@@ -13,6 +13,7 @@
 #include "broker/configs/group_configs.h"
 #include "broker/configs/log/roll_limits.h"
 #include "broker/configs/security/dynamic_placeholders.h"
+#include "broker/configs/tiering/tiering_rules.h"
 #include "broker/configs/topic_config_keys.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/features.h"
@@ -167,6 +168,7 @@ Refusal validate(const Config& config, const Image& image, const ResourceChange&
         return {ErrorCode::INVALID_TOPIC_EXCEPTION, *fault};
       }
       if (auto fault = validate_topic_configs(config, image, after)) return invalid_config(*fault);
+      if (auto fault = check_end_of_tiering(before, after)) return invalid_config(*fault);
       if (!image.topic(resource.name)) {
         return {ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, fmt::format("The topic '{}' does not exist.", resource.name)};
       }

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "broker/configs/security/security_settings.h"
+#include "broker/configs/tiering/tiering_rules.h"
 
 namespace cordwood::broker::configs {
 namespace {
@@ -148,10 +149,19 @@ std::optional<std::string> check_assignment_interval(const Config& config, const
   return {};
 }
 
+std::string invalid_reconfiguration(std::string_view why) {
+  return fmt::format(
+      "Invalid value org.apache.kafka.common.config.ConfigException: {} for configuration Invalid dynamic configuration",
+      why);
+}
+
 // Thread pools may be resized by no more than a factor of two at a time.
 std::optional<std::string> check_thread_counts(const Config& config, const Image& image, const ConfigValues& values) {
   for (std::string_view name : {"num.io.threads", "num.network.threads", "num.replica.fetchers",
-                                "num.recovery.threads.per.data.dir", "background.threads"}) {
+                                "num.recovery.threads.per.data.dir", "background.threads", "remote.log.reader.threads",
+                                "remote.log.manager.copier.thread.pool.size",
+                                "remote.log.manager.expiration.thread.pool.size",
+                                "remote.log.manager.follower.thread.pool.size"}) {
     auto text = lookup(values, std::string(name));
     if (!text) continue;
     auto wanted = read_config_value(*find_broker_key(name), *text);
@@ -161,11 +171,22 @@ std::optional<std::string> check_thread_counts(const Config& config, const Image
                       : wanted->integer > present->integer * 2 ? "value should not be greater than double the current value"
                                                                : nullptr;
     if (why == nullptr) continue;
-    return fmt::format("Invalid value org.apache.kafka.common.config.ConfigException: Dynamic thread count update "
-                       "validation failed for {}={}, {} {} for configuration Invalid dynamic configuration",
-                       name, wanted->integer, why, present->integer);
+    return invalid_reconfiguration(fmt::format("Dynamic thread count update validation failed for {}={}, {} {}", name,
+                                               wanted->integer, why, present->integer));
   }
   return {};
+}
+
+std::optional<std::string> check_changed_tiering_defaults(const Config& config, const Image& image,
+                                                          const ConfigValues& values, bool cluster_wide) {
+  Image changed;
+  changed.configs[{ResourceType::broker, ""}] = cluster_wide ? values : dynamic_defaults(image);
+  changed.configs[{ResourceType::broker, fmt::format("{}", config.node_id)}] =
+      cluster_wide ? dynamic_of_this_broker(config, image) : values;
+  const auto error = check_tiering_defaults(config, changed, DefaultsChecked::while_running);
+  // A conflict that exists already must not block the change of another key.
+  if (!error || error == check_tiering_defaults(config, image, DefaultsChecked::while_running)) return {};
+  return invalid_reconfiguration(*error);
 }
 
 }  // namespace
@@ -338,6 +359,7 @@ std::optional<std::string> validate_dynamic_broker_configs(const Config& config,
   for (const std::string_view group_type : {"consumer", "share", "streams"}) {
     if (auto fault = check_assignment_interval(config, image, values, group_type)) return fault;
   }
+  if (auto error = check_changed_tiering_defaults(config, image, values, cluster_wide)) return error;
   return check_thread_counts(config, image, values);
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
+#include "broker/configs/tiering/plugin_settings.h"
 
 namespace cordwood::broker::configs {
 namespace {
@@ -200,6 +201,7 @@ Result<void> finish_cluster_config(Config& config, Logger& logger) {
   TRY(check_advertised_hosts(config));
   TRY(check_inter_broker_listener(config, logger));
   choose_replica_selector(config, logger);
+  set_metadata_topic_defaults(config, /*replication_factor=*/3, /*min_isr=*/2);
   return check_cluster_intervals(config);
 }
 

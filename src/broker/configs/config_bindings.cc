@@ -8,20 +8,31 @@ namespace cordwood::broker::configs {
 namespace {
 
 // The rule of each key keeps its value inside the field's type.
+template <class Field>
+void assign_field(Field& field, const ConfigValue& value) {
+  if constexpr (std::is_same_v<Field, bool> || std::is_same_v<Field, std::optional<bool>>) {
+    field = value.integer != 0;
+  } else if constexpr (std::is_integral_v<Field>) {
+    field = static_cast<Field>(value.integer);
+  } else if constexpr (std::is_floating_point_v<Field>) {
+    field = value.real;
+  } else if constexpr (std::is_same_v<Field, std::string> || std::is_same_v<Field, std::optional<std::string>>) {
+    field = value.text;
+  } else if constexpr (std::is_same_v<Field, std::vector<std::string>>) {
+    field = value.items;
+  } else {
+    field = Field{static_cast<typename Field::rep>(value.integer)};
+  }
+}
+
 template <auto Member>
 void assign(Config& config, const ConfigValue& value) {
-  using Field = std::remove_reference_t<decltype(config.*Member)>;
-  if constexpr (std::is_same_v<Field, bool> || std::is_same_v<Field, std::optional<bool>>) {
-    config.*Member = value.integer != 0;
-  } else if constexpr (std::is_integral_v<Field>) {
-    config.*Member = static_cast<Field>(value.integer);
-  } else if constexpr (std::is_same_v<Field, std::string> || std::is_same_v<Field, std::optional<std::string>>) {
-    config.*Member = value.text;
-  } else if constexpr (std::is_same_v<Field, std::vector<std::string>>) {
-    config.*Member = value.items;
-  } else {
-    config.*Member = Field{static_cast<typename Field::rep>(value.integer)};
-  }
+  assign_field(config.*Member, value);
+}
+
+template <auto Member>
+void assign_remote(Config& config, const ConfigValue& value) {
+  assign_field(config.remote_log.*Member, value);
 }
 
 // The rule of the key admits only the four names, in any case.
@@ -140,8 +151,45 @@ constexpr Binding kBindings[] = {
     {"leader.imbalance.check.interval.seconds", assign<&Config::leader_imbalance_check_interval_seconds>},
 };
 
+constexpr Binding kRemoteLogBindings[] = {
+    {"remote.log.metadata.custom.metadata.max.bytes",
+     assign_remote<&RemoteLogConfig::metadata_custom_metadata_max_bytes>},
+    {"remote.log.index.file.cache.total.size.bytes",
+     assign_remote<&RemoteLogConfig::index_file_cache_total_size_bytes>},
+    {"remote.log.manager.copier.thread.pool.size", assign_remote<&RemoteLogConfig::manager_copier_thread_pool_size>},
+    {"remote.log.manager.expiration.thread.pool.size",
+     assign_remote<&RemoteLogConfig::manager_expiration_thread_pool_size>},
+    // The older name comes first, so that the newer one wins.
+    {"remote.log.manager.thread.pool.size", assign_remote<&RemoteLogConfig::manager_follower_thread_pool_size>},
+    {"remote.log.manager.follower.thread.pool.size",
+     assign_remote<&RemoteLogConfig::manager_follower_thread_pool_size>},
+    {"remote.log.manager.task.interval.ms", assign_remote<&RemoteLogConfig::manager_task_interval_ms>},
+    {"remote.log.manager.task.retry.backoff.ms", assign_remote<&RemoteLogConfig::manager_task_retry_backoff_ms>},
+    {"remote.log.manager.task.retry.backoff.max.ms",
+     assign_remote<&RemoteLogConfig::manager_task_retry_backoff_max_ms>},
+    {"remote.log.manager.task.retry.jitter", assign_remote<&RemoteLogConfig::manager_task_retry_jitter>},
+    {"remote.log.reader.threads", assign_remote<&RemoteLogConfig::reader_threads>},
+    {"remote.log.reader.max.pending.tasks", assign_remote<&RemoteLogConfig::reader_max_pending_tasks>},
+    {"remote.log.manager.copy.max.bytes.per.second",
+     assign_remote<&RemoteLogConfig::manager_copy_max_bytes_per_second>},
+    {"remote.log.manager.copy.quota.window.num", assign_remote<&RemoteLogConfig::manager_copy_quota_window_num>},
+    {"remote.log.manager.copy.quota.window.size.seconds",
+     assign_remote<&RemoteLogConfig::manager_copy_quota_window_size_seconds>},
+    {"remote.log.manager.fetch.max.bytes.per.second",
+     assign_remote<&RemoteLogConfig::manager_fetch_max_bytes_per_second>},
+    {"remote.log.manager.fetch.quota.window.num", assign_remote<&RemoteLogConfig::manager_fetch_quota_window_num>},
+    {"remote.log.manager.fetch.quota.window.size.seconds",
+     assign_remote<&RemoteLogConfig::manager_fetch_quota_window_size_seconds>},
+    {"remote.fetch.max.wait.ms", assign_remote<&RemoteLogConfig::fetch_max_wait_ms>},
+    {"remote.list.offsets.request.timeout.ms", assign_remote<&RemoteLogConfig::list_offsets_request_timeout_ms>},
+    {"follower.fetch.last.tiered.offset.enable",
+     assign_remote<&RemoteLogConfig::follower_fetch_last_tiered_offset_enable>},
+};
+
 }  // namespace
 
 std::span<const Binding> config_bindings() { return kBindings; }
+
+std::span<const Binding> remote_log_bindings() { return kRemoteLogBindings; }
 
 }  // namespace cordwood::broker::configs

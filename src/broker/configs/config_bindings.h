@@ -17,5 +17,7 @@ struct Binding {
 // One for each key whose value goes into a field as it is. Listeners, directories and what topics inherit are read
 // elsewhere.
 std::span<const Binding> config_bindings();
+// The same for the fields of Config::remote_log.
+std::span<const Binding> remote_log_bindings();
 
 }  // namespace cordwood::broker::configs

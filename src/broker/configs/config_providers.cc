@@ -10,6 +10,7 @@
 
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/security/security_settings.h"
+#include "broker/configs/tiering/plugin_settings.h"
 
 namespace cordwood::broker::configs {
 namespace {
@@ -52,6 +53,8 @@ Result<void> resolve_placeholders(std::vector<Setting>& settings, const Provider
     const BrokerKey* key = find_prefixed_key(setting->key);
     if (resolved) {
       *setting = *std::move(resolved);
+    } else if (is_used_plugin_key(given, setting->key)) {
+      return resolved.error();
     } else if (key != nullptr && key->effect != Effect::ignored) {
       if (!needs_secured_listener(*key)) return resolved.error();
       security_error = resolved.error();

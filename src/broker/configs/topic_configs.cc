@@ -7,7 +7,9 @@
 
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/override_table.h"
+#include "broker/configs/tiering/tiering_rules.h"
 #include "broker/configs/topic_config_keys.h"
+#include "broker/metadata/topic_name.h"
 
 namespace cordwood::broker::configs {
 namespace {
@@ -127,6 +129,23 @@ std::optional<record::CompressionSettings> compression_of(const Reader& reader) 
   return {};
 }
 
+// The cleanup policy must be in `log` already.
+void read_tiering(const Reader& reader, storage::LogConfig& log) {
+  const bool is_wanted = reader.integer("remote.storage.enable") != 0;
+  // A broker's default can make a tiered topic compacted. As in Kafka that suspends tiering, but it gives nothing up.
+  log.remote_storage_enable = is_wanted && !log.cleanup_compact;
+  log.remote_log_delete_on_disable =
+      is_wanted == log.remote_storage_enable && reader.integer("remote.log.delete.on.disable") != 0;
+  log.remote_log_copy_disable = reader.integer("remote.log.copy.disable") != 0;
+  log.local_retention_ms = reader.duration("local.retention.ms");
+  log.local_retention_bytes = reader.bytes("local.retention.bytes");
+  log.remote_copy_lag_ms = reader.duration("remote.copy.lag.ms");
+  log.remote_copy_lag_bytes = reader.bytes("remote.copy.lag.bytes");
+  if (!is_wanted) return;
+  log.local_retention_ms_source = reader.source("local.retention.ms");
+  log.local_retention_bytes_source = reader.source("local.retention.bytes");
+}
+
 }  // namespace
 
 std::span<const TopicKey> topic_keys() { return kTopicTable; }
@@ -155,10 +174,8 @@ std::optional<std::string> validate_topic_configs(const Config& config, const Im
     return fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})", min_lag,
                        max_lag);
   }
-  if (reader.integer("remote.storage.enable") != 0) {
-    return "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.";
-  }
-  return {};
+  if (reader.integer("remote.storage.enable") == 0) return {};
+  return check_tiered_topic(config, make_log_config(config, image, overrides));
 }
 
 std::optional<std::string> validate_new_topic_configs(
@@ -263,11 +280,25 @@ storage::LogConfig make_log_config(const Config& config, const Image& image, con
   log.message_timestamp_after_max_ms = reader.duration("message.timestamp.after.max.ms");
   log.max_decompressed_message_bytes = reader.bytes("max.decompressed.message.bytes");
   log.min_insync_replicas = reader.small("min.insync.replicas");
+  read_tiering(reader, log);
   return log;
 }
 
 storage::LogConfig make_log_config(const Config& config, const Image& image, const std::string& topic) {
-  return make_log_config(config, image, image.config({metadata::ResourceType::topic, topic}));
+  return with_internal_topic_rules(
+      make_log_config(config, image, image.config({metadata::ResourceType::topic, topic})), topic);
+}
+
+storage::LogConfig with_internal_topic_rules(storage::LogConfig log, std::string_view topic) {
+  if (topic != kRemoteLogMetadataTopic && !metadata::is_internal_topic(topic)) return log;
+  log.remote_storage_enable = log.remote_log_delete_on_disable = false;
+  if (topic != kRemoteLogMetadataTopic) return log;
+  // Local segments are deleted on the word of these records, and nothing else lists the remote ones.
+  log.flush_messages = 1;
+  if (log.retention_ms_source != storage::SettingSource::topic) log.retention_ms = DurationMs{-1};
+  if (log.retention_bytes_source != storage::SettingSource::topic) log.retention_bytes = ByteCount{-1};
+  if (log.cleanup_policy_source != storage::SettingSource::topic) log.cleanup_compact = false;
+  return log;
 }
 
 }  // namespace cordwood::broker::configs

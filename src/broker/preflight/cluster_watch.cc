@@ -31,7 +31,8 @@ void check_tiered_replicas(TieredTopics topics, const metadata::Image& image, No
   check_tiered_topics(topics, fmt::format("broker {}", us), findings);
   for (std::size_t i = first; i < findings.size(); ++i) {
     findings[i].way_out =
-        "Reassign these topics to Apache Kafka brokers with kafka-reassign-partitions, or run Kafka as this broker.";
+        "Give this broker the remote storage settings of the others, or move these topics away from it with "
+        "kafka-reassign-partitions.";
   }
 }
 
@@ -56,8 +57,8 @@ ClusterWatch::ClusterWatch(storage::LogEnvironment environment, const Config& co
 Result<void> ClusterWatch::check_first(const metadata::Image& image) {
   io::FileSystem& fs = *environment_.fs;
   Findings findings;
-  check_tiered_replicas(find_tiered_topics(fs, survey_directories(fs, config_), &image), image, config_.node_id,
-                        findings);
+  check_tiered_replicas(find_unserved_tiered_topics(fs, survey_directories(fs, config_), &image, config_), image,
+                        config_.node_id, findings);
   check_stored_settings(config_, image, kClusterMetadataName, findings);
   report_unserved_state(config_, image, kClusterMetadataName, findings);
   return conclude(findings);
@@ -66,7 +67,8 @@ Result<void> ClusterWatch::check_first(const metadata::Image& image) {
 Result<void> ClusterWatch::check_image_change(const metadata::ImageChange& change) {
   const metadata::Image part = touched_part(change);
   Findings findings;
-  check_tiered_replicas(find_tiered_topics(*environment_.fs, {}, &part), part, config_.node_id, findings);
+  check_tiered_replicas(find_unserved_tiered_topics(*environment_.fs, {}, &part, config_), part, config_.node_id,
+                        findings);
   if (!change.delta.configs.empty()) check_stored_settings(config_, part, kClusterMetadataName, findings);
   report_unserved_state(config_, part, kClusterMetadataName, findings);
   return conclude(findings);

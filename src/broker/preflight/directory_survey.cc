@@ -7,7 +7,6 @@ namespace {
 
 // Kafka's RemoteLogManager creates this folder in the first log directory.
 constexpr std::string_view kRemoteIndexCache = "remote-log-index-cache";
-constexpr std::string_view kRemoteLogMetadataTopic = "__remote_log_metadata";
 
 bool is_same_directory(io::FileSystem& fs, const io::Path& a, const io::Path& b) {
   if (a == b) return true;

@@ -53,7 +53,8 @@ Report examine(io::FileSystem& fs, const Config& config) {
   }
   if (loaded && loaded->has_records) report.image = std::make_shared<const metadata::Image>(std::move(loaded->image));
   if (!config.is_cluster_member) {
-    check_tiered_topics(find_tiered_topics(fs, directories, report.image.get()), metadata_dir.path, findings);
+    const TieredTopics unserved = find_unserved_tiered_topics(fs, directories, report.image.get(), config);
+    check_tiered_topics(unserved, metadata_dir.path, findings);
   }
 
   std::ranges::stable_sort(findings, std::greater(), &Finding::impact);

@@ -116,6 +116,27 @@ TEST_F(Preflight, RejectsDisabledTieringWhileTheLogStartsRemotely) {
   EXPECT_THAT(kinds(Impact::stops_all), ElementsAre("remote_data"));
 }
 
+TEST_F(Preflight, ServesATieredTopicOnlyWithAStore) {
+  set(metadata::ResourceType::topic, "orders", "remote.storage.enable", "true");
+  EXPECT_THAT(kinds(Impact::stops_all), ElementsAre("tiered_topics"));
+  config_.remote_log.is_enabled = true;
+  EXPECT_THAT(kinds(Impact::stops_all), IsEmpty());
+  set(metadata::ResourceType::topic, "orders", "remote.storage.enable", "yes");
+  EXPECT_THAT(kinds(Impact::stops_all), ElementsAre("unusable_setting"));
+}
+
+TEST_F(Preflight, WithAStoreRemoteDataMustBeMarkedOrGivenUp) {
+  config_.remote_log.is_enabled = true;
+  set(metadata::ResourceType::topic, "orders", "remote.storage.enable", "false");
+  start_orders_at(0);
+  EXPECT_THAT(kinds(Impact::stops_all), ElementsAre("remote_data"));
+  fs_.open("/data/orders-0/remote-epoch-checkpoint", io::OpenMode::create).value();
+  EXPECT_THAT(kinds(Impact::stops_all), IsEmpty());
+  start_orders_at(0);
+  set(metadata::ResourceType::topic, "orders", "remote.log.delete.on.disable", "true");
+  EXPECT_THAT(kinds(Impact::stops_all), IsEmpty());
+}
+
 TEST_F(Preflight, AcceptsDeletedSegmentsOfATopicThatWasNeverTiered) {
   ASSERT_TRUE(node_.stop());
   start_orders_at(30);

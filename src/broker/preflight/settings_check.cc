@@ -18,7 +18,7 @@ constexpr std::string_view kDeletionKeys[] = {"cleanup.policy", "retention.ms", 
                                               "delete.retention.ms", "min.compaction.lag.ms"};
 
 bool is_deletion_key_of_topic(std::string_view name) {
-  return std::ranges::count(kDeletionKeys, name) > 0;
+  return std::ranges::count(kDeletionKeys, name) > 0 || name == "remote.storage.enable";
 }
 
 bool is_deletion_key_of_broker(std::string_view name) {

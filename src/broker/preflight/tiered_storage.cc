@@ -7,7 +7,9 @@
 #include <set>
 
 #include "broker/configs/topic_config_keys.h"
+#include "broker/configs/topic_configs.h"
 #include "storage/checkpoint_file.h"
+#include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::broker::preflight {
@@ -15,12 +17,10 @@ namespace {
 
 // A value that cannot be parsed counts as enabled.
 bool enables_tiering(const metadata::ConfigValues& overrides) {
-  return std::ranges::any_of(overrides, [](const auto& setting) {
-    const configs::TopicKey* key = configs::find_topic_key(setting.first);
-    if (key == nullptr || key->effect != configs::Effect::rejected) return false;
-    const Result<configs::ConfigValue> value = configs::read_config_value(*key, setting.second);
-    return !value || value->integer != 0;
-  });
+  const auto setting = overrides.find("remote.storage.enable");
+  if (setting == overrides.end()) return false;
+  const auto value = configs::read_config_value(*configs::find_topic_key(setting->first), setting->second);
+  return !value || value->integer != 0;
 }
 
 bool mentions_tiering(const metadata::ConfigValues& overrides) {
@@ -52,6 +52,14 @@ class RemoteDataEvidence {
     const std::optional<Offset> start =
         image != nullptr ? start_after_tiering(partition, *image) : start_without_metadata(partition);
     return start && is_before_local_segments(fs_, path_of(partition), *start);
+  }
+
+  // Whether a partition of `topic` has remote data, and no file that keeps its log tiered under any settings.
+  bool has_unmarked_remote_data(const std::string& topic, const metadata::Image* image) const {
+    return std::ranges::any_of(directory_.partitions, [&](const TopicPartition& partition) {
+      return partition.topic == topic && !storage::has_remote_epoch_file(fs_, path_of(partition)) &&
+             has_remote_data(partition, image);
+    });
   }
 
  private:
@@ -120,25 +128,41 @@ TieredTopics find_tiered_topics(io::FileSystem& fs, std::span<const SurveyedDire
   return topics;
 }
 
+TieredTopics find_unserved_tiered_topics(io::FileSystem& fs, std::span<const SurveyedDirectory> directories,
+                                         const metadata::Image* image, const Config& config) {
+  TieredTopics topics = find_tiered_topics(fs, directories, image);
+  if (!config.remote_log.is_enabled) return topics;
+  topics.enabled.clear();
+  const bool broker_had_tiering = std::ranges::any_of(directories, &SurveyedDirectory::has_tiering_traces);
+  const auto is_safe = [&](const std::string& topic) {
+    if (image != nullptr && configs::make_log_config(config, *image, topic).is_tiering_switched_off()) return true;
+    return std::ranges::none_of(directories, [&](const SurveyedDirectory& directory) {
+      return RemoteDataEvidence(fs, directory, broker_had_tiering).has_unmarked_remote_data(topic, image);
+    });
+  };
+  std::erase_if(topics.with_remote_data, is_safe);
+  return topics;
+}
+
 void check_tiered_topics(const TieredTopics& topics, const io::Path& directory, Findings& findings) {
   if (!topics.enabled.empty()) {
     findings.push_back(
         {Impact::stops_all, "tiered_topics", directory,
-         fmt::format("{}: tiered storage is enabled (remote.storage.enable=true) for {}: {}. Cordwood cannot read "
-                     "remote segments, and Kafka could delete them after Cordwood has changed the local logs",
+         fmt::format("{}: tiered storage is enabled (remote.storage.enable=true) for {}: {}, but no remote storage "
+                     "is configured",
                      directory, count_of(topics.enabled.size(), "topic"), list_of(topics.enabled)),
-         "Keep running this directory with Kafka. To switch, use Kafka to copy the records that you need, then delete "
-         "these topics or set remote.storage.enable=false,remote.log.delete.on.disable=true, which deletes their "
-         "remote records."});
+         "Name the store that holds their segments with --remote-storage, or with remote.log.storage.system.enable and "
+         "the settings of its plugin."});
   }
   if (!topics.with_remote_data.empty()) {
     findings.push_back(
         {Impact::stops_all, "remote_data", directory,
          fmt::format("{}: tiered storage may still hold records of {}: {}. The log starts before its first local "
-                     "segment, and Cordwood cannot read remote segments",
+                     "segment, but no setting says that it is tiered",
                      directory, count_of(topics.with_remote_data.size(), "topic"), list_of(topics.with_remote_data)),
-         "If the metadata log is in a separate directory, specify that directory too. If tiering was disabled, start "
-         "Kafka once and stop it cleanly, so that it moves the log start to the first local segment."});
+         "If the metadata log is in a separate directory, specify that directory too. If tiering was switched off, "
+         "start the broker once with its remote storage settings and stop it cleanly, so that it moves the log "
+         "start."});
   }
 }
 

@@ -60,8 +60,9 @@ void report_unserved_state(const Config& config, const metadata::Image& image, c
     if (std::exchange(previous_topic, type.topic) == type.topic) continue;
     const auto topic = image.topic(std::string(type.topic));
     if (topic == nullptr || !is_only_preserved(type.topic)) continue;
+    if (type.topic == kRemoteLogMetadataTopic && config.remote_log.is_enabled) continue;
     report("internal_topic", topic->partitions.size(), fmt::format("{} partition", type.topic),
-           fmt::format("not used: Cordwood does not support {}", type.feature));
+           fmt::format("not used: {} is not configured", type.feature));
   }
 }
 

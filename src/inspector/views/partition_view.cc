@@ -19,10 +19,10 @@
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
 #include "storage/health/replica_health.h"
-#include "storage/log/tiering/remote_epochs.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/producer/producer_state.h"
+#include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::inspector {

@@ -12,6 +12,7 @@
 #include "base/text/strings.h"
 #include "broker/configs/cluster_settings.h"
 #include "broker/configs/security/security_settings.h"
+#include "broker/configs/tiering/plugin_settings.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::node {
@@ -173,6 +174,7 @@ broker::Config with_cluster_defaults(broker::Config base, std::int32_t brokers) 
   if (base.given.try_emplace("share.coordinator.state.topic.replication.factor", std::to_string(factor)).second) {
     base.given.try_emplace("share.coordinator.state.topic.min.isr", std::to_string(std::max(1, factor - 1)));
   }
+  broker::configs::set_metadata_topic_defaults(base, factor, std::max(1, factor - 1));
   // A controlled shutdown waits for the next heartbeat of every other broker.
   if (base.given.try_emplace("broker.heartbeat.interval.ms", std::to_string(kLocalHeartbeatInterval.value)).second) {
     base.broker_heartbeat_interval_ms = kLocalHeartbeatInterval;

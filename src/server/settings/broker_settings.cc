@@ -15,6 +15,7 @@
 #include "broker/configs/listeners.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
+#include "broker/configs/tiering/remote_store_settings.h"
 #include "security/java_options.h"
 #include "server/settings/container_defaults.h"
 #include "server/settings/kafka_variables.h"
@@ -141,6 +142,7 @@ void apply_ephemeral(const RunBroker& command, const Variables& variables, Setti
   if (needs_temporary_directory(command)) {
     set_default(settings, "offsets.topic.num.partitions", "1");
     set_default(settings, "transaction.state.log.num.partitions", "1");
+    if (command.remote_storage) set_default(settings, "rlmm.config.remote.log.metadata.topic.num.partitions", "1");
   }
 }
 
@@ -228,6 +230,9 @@ bool uses_container_defaults(const RunBroker& command, const Variables& variable
 // Applies the flags, the placeholders and the defaults to the user's settings.
 Result<void> complete_settings(const RunBroker& command, const SettingSources& sources, SettingList& settings,
                                Logger& logger) {
+  if (command.remote_storage) {
+    settings.push_back({std::string(remote_log::kRemoteStorageKey), *command.remote_storage, "--remote-storage"});
+  }
   if (command.ephemeral) apply_ephemeral(command, sources.variables, settings);
   if (command.data_dir) settings.push_back({"log.dirs", *command.data_dir, "--data-dir"});
   const auto variable = [&](std::string_view name) { return find_variable(sources.variables, name); };
@@ -280,8 +285,9 @@ Result<BrokerSettings> load_broker_settings(const RunBroker& command, const Sett
   BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),
                         has_container_defaults && !chooses_inspector};
   result.config.java_options = find_variable(sources.variables, kJavaOptionsVariable).value_or("");
-  result.config.java_variables = security::find_java_variables(
-      security::JavaProgram::broker, [&](std::string_view name) { return find_variable(sources.variables, name); });
+  const auto variable = [&](std::string_view name) { return find_variable(sources.variables, name); };
+  result.config.java_variables = security::find_java_variables(security::JavaProgram::broker, variable);
+  broker::configs::read_store_variables(result.config, variable);
   TRY(check_unread_settings(command, sources, result.config));
   // The everyday flags keep the broker on loopback, so the inspector behaves as it does without them.
   if (has_no_settings && !has_container_defaults) result.config.inspector_actions = true;

@@ -3,9 +3,9 @@
 //   1. the defaults of the container image, if CORDWOOD_CONTAINER is set
 //   2. the properties file; without one, the file mounted into the container, then KAFKA_* and CLUSTER_ID
 //   3. --ephemeral
-//   4. --override, --data-dir and --port
+//   4. --override, --data-dir, --port and --remote-storage
 //
-// As with Kafka, the -D options in KAFKA_OPTS count with or without a properties file.
+// As with Kafka, the -D options in KAFKA_OPTS count with or without a properties file. So do the AWS_* variables.
 #pragma once
 
 #include <functional>

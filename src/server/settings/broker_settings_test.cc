@@ -42,6 +42,18 @@ TEST(KeyOfVariable, FollowsTheKafkaImage) {
   EXPECT_EQ(key_of_variable("KAFKA_lower_Case"), "lower.case");
 }
 
+TEST_F(LoadBrokerSettings, RemoteStorageTakesTheAwsVariablesEvenWithAFile) {
+  write("/server.properties", "cordwood.remote.storage=file:///other\n");
+  const Variables variables{{"AWS_REGION", "eu-west-1"}, {"EDITOR", "vi"}};
+  const broker::Config loaded =
+      config(variables, {.properties_file = "/server.properties", .remote_storage = "s3://bucket/prefix"});
+  EXPECT_EQ(loaded.given.at("cordwood.remote.storage"), "s3://bucket/prefix");
+  EXPECT_THAT(loaded.remote_log.environment, ElementsAre(testing::Pair("AWS_REGION", "eu-west-1")));
+  EXPECT_TRUE(config(variables).remote_log.environment.empty());
+  EXPECT_TRUE(config({{"KAFKA_CORDWOOD_REMOTE_STORAGE", "file:///remote"}}).remote_log.is_enabled);
+  EXPECT_THAT(load({}, {.remote_storage = "gs://bucket"}).error().what, HasSubstr("--remote-storage"));
+}
+
 TEST_F(LoadBrokerSettings, UnrelatedVariablesKeepTheDefaults) {
   const broker::Config loaded =
       config({{"KAFKA_PORT", "tcp://x:1"}, {"KAFKA_LOGS_DIRS", "/x"}, {"KAFKA_COMPRESSION_TYPE", "none"}});
