@@ -11,6 +11,10 @@ add_executable(find_bench find_bench.cc)
 target_link_libraries(find_bench PRIVATE cordwood_settings cordwood_offline)
 set_target_properties(find_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
 
+add_executable(remote_lookup_bench remote_lookup_bench.cc)
+target_link_libraries(remote_lookup_bench PRIVATE cordwood_settings cordwood_remote_log)
+set_target_properties(remote_lookup_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
+
 add_executable(data_path_bench data_path_bench.cc)
 target_link_libraries(data_path_bench PRIVATE cordwood_settings cordwood_broker)
 set_target_properties(data_path_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)

@@ -9,6 +9,7 @@
 #   bench/run.sh coordinators [OPTIONS]      transactions and offset commits, over the network
 #   bench/run.sh replication [OPTIONS]       three brokers: acks=all, follower catch-up and restarts
 #   bench/run.sh healing [OPTIONS]           the cost of the scrubber, and the bytes that a repair transfers
+#   bench/run.sh tiered [STEP...] [OPTIONS]  uploads, remote reads and lookups of tiered storage
 #   bench/run.sh security [OPTIONS]          the cost of ACLs, over the network
 #   bench/run.sh sharing [OPTIONS]           the locks and cache lines that event loops share
 #   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
@@ -32,6 +33,10 @@ case ${1:-} in
   healing)
     ninja -C build/bench cordwood bench/broker_load >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 bench/healing.py "${@:2}"
+    ;;
+  tiered)
+    ninja -C build/bench cordwood bench/broker_load bench/remote_lookup_bench >/dev/null
+    CORDWOOD_BINARY=build/bench/cordwood exec tests/with_clients.sh bench/tiered_storage.py "${@:2}"
     ;;
   replication | security)
     ninja -C build/bench cordwood "bench/$1_load" >/dev/null

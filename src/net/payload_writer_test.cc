@@ -94,6 +94,46 @@ struct Mixture {
   ByteVector expected;
 };
 
+// Keeps its bytes in two blocks, and cannot be copied from.
+class BlocksInMemory final : public ByteSource {
+ public:
+  explicit BlocksInMemory(ByteVector bytes) : bytes_(std::move(bytes)) {}
+  int native_fd() const override { return -1; }
+  Result<std::size_t> read_at(FilePosition position, MutableBytesView into) const override {
+    EXPECT_LT(std::ssize(into), PayloadWriter::kSendFileFrom) << "only a short rest may be copied";
+    std::memcpy(into.data(), bytes_.data() + position.value, into.size());
+    return into.size();
+  }
+  BytesView bytes_in_memory(FilePosition position) const override {
+    const auto at = static_cast<std::size_t>(position.value);
+    return BytesView(bytes_).first(at < bytes_.size() / 2 ? bytes_.size() / 2 : bytes_.size()).subspan(at);
+  }
+
+ private:
+  const ByteVector bytes_;
+};
+
+TEST(PayloadWriter, WritesARangeFromTheMemoryOfItsSourceAndThenReleasesIt) {
+  for (const std::size_t most : {std::size_t{1000}, SIZE_MAX}) {
+    const ByteVector content = pattern(300 * KiB);
+    Mixture mixture;
+    auto source = std::make_shared<BlocksInMemory>(content);
+    const std::weak_ptr<BlocksInMemory> watched = source;
+    mixture.payload.pieces.emplace_back(FileRange{std::move(source), {9}, {200 * KiB}});
+    mixture.expected.insert(mixture.expected.end(), content.begin() + 9, content.begin() + 9 + 200 * KiB);
+    mixture.add_bytes("after");
+    ScriptedTransport transport;
+    transport.most_per_call = most;
+    transport.moody = true;
+    PayloadWriter writer;
+    writer.start(std::move(mixture.payload));
+    EXPECT_TRUE(writer.holds_source_memory());
+    while (writer.busy()) ASSERT_NE(writer.write(transport, {64 * KiB}), Progress::failed) << writer.error();
+    EXPECT_TRUE(transport.received == mixture.expected_frame());
+    EXPECT_TRUE(watched.expired());
+  }
+}
+
 TEST(PayloadWriter, SendsMemoryAndFilesInOrderHoweverTheSocketBehaves) {
   for (auto descriptor : {TestFile::Descriptor::shown, TestFile::Descriptor::hidden}) {
     for (bool sends_files : {true, false}) {

@@ -51,6 +51,9 @@ verb_bench() {
     build_preset bench cordwood bench/broker/all
   elif [ "${1:-}" = metadata ]; then
     build_preset bench cordwood
+  elif [ "${1:-}" = tiered ]; then
+    need_python_packages; want_minio
+    build_preset bench cordwood bench/broker_load bench/remote_lookup_bench
   elif [ "${1:-}" = decode ]; then
     need_avro
     build_preset bench cordwood
