@@ -9,6 +9,7 @@
 
 #include "base/threads/spares.h"
 #include "broker/replication/leader/forgotten_batches.h"
+#include "broker/replication/remote_tier.h"
 
 namespace cordwood::broker {
 
@@ -67,12 +68,34 @@ class DelayedProduce final : public DelayedOperation {
       loop.post([this, weak, &wait, found = find_forgotten_batch(*partition->log(), retry)] {
         const auto alive = weak.lock();
         if (!alive) return;
-        take_search_result(wait, found);
+        if (!found && found.error().code == Errc::out_of_range && call_.context().remote_tier != nullptr) {
+          start_remote_search(wait);
+        } else {
+          take_search_result(wait, found);
+        }
         --running_;
         check();
       });
     };
     call_.context().env.io_pool.post(partition->read_lane(), search);
+  }
+
+  // The store may hang, so the response waits for this search only until the request's timeout.
+  void start_remote_search(ProduceWait& wait) {
+    ++remote_searches_;
+    const std::shared_ptr<Partition>& partition = wait.entry->partition;
+    const auto search = [this, weak = weak_from_this(), &loop = loop(), &wait, partition,
+                         retry = *wait.search](RemotePartition& remote) {
+      if (weak.expired()) return;
+      loop.post([this, weak, &wait, found = find_forgotten_remote_batch(*partition->log(), remote, retry)] {
+        const auto alive = weak.lock();
+        if (!alive || deadline_state_ == Deadline::passed) return;
+        take_search_result(wait, found);
+        --remote_searches_;
+        check();
+      });
+    };
+    call_.context().remote_tier->post({partition->topic_id(), partition->name()}, search);
   }
 
   void take_search_result(ProduceWait& wait, const Result<std::optional<storage::CachedBatch>>& found) {
@@ -91,7 +114,7 @@ class DelayedProduce final : public DelayedOperation {
   }
 
   bool is_ready() override {
-    const bool is_replicated = check_replication();
+    const bool is_replicated = check_replication() && remote_searches_ == 0;
     if (!is_replicated && deadline_state_ == Deadline::not_set) {
       deadline_state_ = Deadline::set;
       set_deadline(deadline_);

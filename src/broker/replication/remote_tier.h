@@ -19,16 +19,21 @@
 
 namespace cordwood::broker {
 
+// What a log needs to continue at an offset without the records before it.
+struct RemoteStart {
+  remote_log::LogHistory history;  // up to that offset
+  storage::RemotePrefix prefix;
+};
+
 // The remote segments of one partition. Its calls wait for the store, and also fail like those of a SegmentStore.
 // Errc::out_of_range says that no finished segment holds an offset.
 class RemotePartition {
  public:
   virtual ~RemotePartition() = default;
 
-  // The history of a log that ends at `end`, and whose last record has the leader epoch `last_epoch`.
-  virtual Result<remote_log::LogHistory> history(Offset end, LeaderEpoch last_epoch) = 0;
-  // What a log needs to continue at the end of `history` without its earlier records.
-  virtual Result<storage::RemotePrefix> prefix(const remote_log::LogHistory& history, Offset log_start) = 0;
+  // The state at `next_offset` of a log whose record before that offset has the leader epoch `last_epoch`. If no segment
+  // ends there, it reads the records since the end of an earlier one.
+  virtual Result<RemoteStart> start_at(Offset next_offset, LeaderEpoch last_epoch, Offset log_start) = 0;
   // Intact batches, from the first one that reaches `from`. Empty if compaction has left none in `history`.
   virtual Result<ByteVector> read(const remote_log::LogHistory& history, Offset from) = 0;
 };

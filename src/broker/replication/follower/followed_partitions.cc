@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "broker/common/node_errors.h"
+#include "broker/replication/follower/remote_starter.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::broker {
@@ -75,7 +77,12 @@ void FollowedPartitions::deactivate(Follower& follower) {
   session_.remove(follower.key);
   lagging_.erase(follower.key);
   out_of_range_.erase(follower.key);
+  follower.awaits_remote_start = false;
   if (const auto until = std::exchange(follower.paused_until, std::nullopt)) paused_.erase({*until, follower.key});
+}
+
+bool FollowedPartitions::is_in_session(const Follower& follower) const {
+  return !follower.paused_until && !follower.awaits_remote_start && !out_of_range_.contains(follower.key);
 }
 
 void FollowedPartitions::pause(Follower& follower, DurationMs delay) {
@@ -112,7 +119,7 @@ void FollowedPartitions::check_logs(MonotonicNs now) {
   if (std::exchange(offline_directories_, offline) == offline && !has_withdrawn && now < next_check_) return;
   next_check_ = now + to_ns(kFollowerLogCheckInterval);
   for (auto& [key, follower] : followers_) {
-    if (!follower.paused_until && !out_of_range_.contains(key)) activate(follower);
+    if (is_in_session(follower)) activate(follower);
   }
 }
 
@@ -124,7 +131,7 @@ void FollowedPartitions::save_log_starts() {
   for (auto& [key, follower] : followers_) {
     if (!follower.log || !follower.log->has_unsaved_log_start()) continue;
     follower.log->on_log_start_saved();
-    if (!follower.paused_until && !out_of_range_.contains(key)) activate(follower);
+    if (is_in_session(follower)) activate(follower);
   }
 }
 
@@ -150,7 +157,11 @@ void FollowedPartitions::on_response(const protocol::FetchResponse& response) {
       if (!session_.is_current(key)) continue;
       Follower& follower = followers_.at(key);
       const protocol::FetchResponse::DivergingEpoch& diverging = partition.diverging_epoch;
-      if (partition.error_code == protocol::ErrorCode::OFFSET_OUT_OF_RANGE) {
+      const bool is_out_of_range = partition.error_code == protocol::ErrorCode::OFFSET_OUT_OF_RANGE;
+      if (partition.error_code == protocol::ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE ||
+          (is_out_of_range && skips_uploaded(follower))) {
+        await_remote_start(follower);
+      } else if (is_out_of_range) {
         deactivate(follower);
         out_of_range_.insert(key);
       } else if (partition.error_code != protocol::ErrorCode::NONE) {
@@ -240,15 +251,49 @@ void FollowedPartitions::on_leader_bounds_error(const FollowerAssignment& assign
   if (Follower* follower = find_out_of_range(assignment)) on_leader_error(*follower, error);
 }
 
+// --- remote storage ---
+
+bool FollowedPartitions::skips_uploaded(const Follower& follower) const {
+  const storage::PartitionLog& log = *follower.log->partition()->log();
+  return context_.remote_tier != nullptr && context_.remote_tier->starts_at_last_tiered_offset() &&
+         log.log_end_offset() == Offset{0} && log.tiering().is_tiered();
+}
+
+void FollowedPartitions::await_remote_start(Follower& follower) {
+  if (context_.remote_tier == nullptr) {
+    retry(follower, Retry::after_backoff, FollowerState::failed,
+          "the next records are in remote storage, which this broker has no settings for. Give it those of the leader");
+    return log_problem_once(follower);
+  }
+  deactivate(follower);
+  follower.awaits_remote_start = true;
+  FollowerStatus& status = follower.status;
+  new_remote_starts_.push_back({{follower.key, status.partition, status.leader_epoch}, skips_uploaded(follower)});
+  // The problem of the previous attempt says more.
+  if (!status.problem.empty()) return;
+  status.state = FollowerState::retrying;
+  status.problem = "it is fetching its state from remote storage";
+  publish(follower);
+}
+
+void FollowedPartitions::on_remote_start(const FollowerAssignment& assignment, const Result<FollowerStart>& start) {
+  const auto found = followers_.find(assignment.key);
+  if (found == followers_.end()) return;
+  Follower& follower = found->second;
+  if (!follower.awaits_remote_start || follower.status.leader_epoch != assignment.leader_epoch) return;
+  if (start) {
+    return on_truncated(follower, follower.log->start_after_remote(*start),
+                        "the leader does not serve an offset that its local log contains");
+  }
+  // The catalog of this broker may be loading, or lag the leader's.
+  const bool is_early = start.error().code == Errc::locked || start.error().code == Errc::out_of_range;
+  retry(follower, is_early ? Retry::quickly : Retry::after_backoff, FollowerState::retrying,
+        "cannot fetch its state from remote storage: " + start.error().message());
+}
+
 // --- errors ---
 
 void FollowedPartitions::on_leader_error(Follower& follower, protocol::ErrorCode error) {
-  if (error == protocol::ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE) {
-    retry(
-        follower, Retry::after_backoff, FollowerState::failed,
-        "the next records are in tiered storage, which Cordwood does not support. Move this replica to a Kafka broker");
-    return log_problem_once(follower);
-  }
   retry(follower, is_metadata_race(error) ? Retry::quickly : Retry::after_backoff, FollowerState::retrying,
         fmt::format("the leader responds with {}", describe_node_error(error)));
 }

@@ -1,8 +1,8 @@
 // The partitions of one fetcher: which of them the next request names, and what each response does to them.
 //
-// A partition is in one of three places: in the fetch session, paused until a deadline, or waiting for the leader's
-// offsets after OFFSET_OUT_OF_RANGE. An error pauses only the partition that has it. Apart from a check once a second,
-// the work for a request is proportional to the partitions that changed.
+// A partition is in one of four places: in the fetch session, paused until a deadline, waiting for the leader's
+// offsets after OFFSET_OUT_OF_RANGE, or waiting for its state from remote storage. An error pauses only the partition
+// that has it. Apart from a check once a second, the work for a request is proportional to the partitions that changed.
 //
 // If the leader has not seen the metadata yet, the partition is retried after 5 ms, doubling up to
 // replica.fetch.backoff.ms. Any other error, a corrupt batch or a disk below cordwood.min.free.bytes pauses it for
@@ -58,6 +58,15 @@ class FollowedPartitions {
   void on_leader_bounds(const FollowerAssignment& assignment, const LogBounds& bounds);
   void on_leader_bounds_error(const FollowerAssignment& assignment, protocol::ErrorCode error);
 
+  struct RemoteStartNeed {
+    FollowerAssignment assignment;
+    bool skips_uploaded = false;  // KIP-1023
+  };
+  // The partitions that have begun to wait for their state from remote storage since the last call.
+  std::vector<RemoteStartNeed> take_remote_starts() { return std::exchange(new_remote_starts_, {}); }
+  // It is ignored unless the partition still waits, in the same leader epoch.
+  void on_remote_start(const FollowerAssignment& assignment, const Result<FollowerStart>& start);
+
   // `visit` runs under a lock.
   void for_each_status(const std::function<void(const FollowerStatus&)>& visit) const;
 
@@ -68,6 +77,7 @@ class FollowedPartitions {
     std::optional<FollowerLog> log;
     std::optional<MonotonicNs> paused_until;
     std::uint64_t last_served = 0;  // orders the partitions by when they last got records
+    bool awaits_remote_start = false;
     int failures = 0;               // in a row
     bool has_logged_problem = false;
     bool has_lost_log = false;  // it was closed for a repair or a deletion, and no other has taken its place
@@ -81,6 +91,9 @@ class FollowedPartitions {
   void throttle_lagging();
   void check_logs(MonotonicNs now);
   void save_log_starts();
+  bool is_in_session(const Follower& follower) const;
+  bool skips_uploaded(const Follower& follower) const;
+  void await_remote_start(Follower& follower);
   Follower* find_out_of_range(const FollowerAssignment& assignment);
 
   // Returns whether it appended records. `is_first` says that no earlier partition of the response did.
@@ -100,6 +113,7 @@ class FollowedPartitions {
   std::map<FollowerKey, Follower> followers_;
   std::set<std::pair<MonotonicNs, FollowerKey>> paused_;
   std::set<FollowerKey> out_of_range_;
+  std::vector<RemoteStartNeed> new_remote_starts_;
   std::set<FollowerKey> lagging_;  // those in the session that are behind the leader's high watermark
   std::uint64_t last_served_ = 0;
   MonotonicNs next_check_{0};

@@ -6,8 +6,10 @@
 #include <utility>
 
 #include "broker/metadata/topic_name.h"
+#include "broker/replication/follower/remote_starter.h"
 #include "storage/health/kept_records.h"
 #include "storage/health/log_integrity.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/segment/segment.h"
 
 namespace cordwood::broker {
@@ -93,7 +95,7 @@ Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_wate
 Error FollowerLog::explain_failed_write(storage::PartitionLog& log, Error error) const {
   if (error.code != Errc::not_found || !log.integrity().is_watched() || context_.fs == nullptr) return error;
   if (const Result<bool> exists = context_.fs->exists(log.directory()); !exists || *exists) return error;
-  log.integrity().report_corruption(log.log_start_offset(), "its directory was removed");
+  log.integrity().report_corruption(log.tiering().local_start_offset(), "its directory was removed");
   return Error{Errc::closed, "its directory was removed"};
 }
 
@@ -201,6 +203,41 @@ Result<bool> FollowerLog::move_into_range(const LogBounds& leader) {
     }
     return {};
   });
+}
+
+Result<bool> FollowerLog::start_after_remote(const FollowerStart& start) {
+  return change_position([&](storage::PartitionLog& log) -> Result<void> {
+    const Offset old_end = log.log_end_offset();
+    const Offset next_offset = start.remote ? start.remote->prefix.next_offset : start.log_start;
+    if (next_offset <= old_end) return {};
+    if (!start.remote) return restart(log, next_offset, "the leader has deleted the records before that offset");
+    TRY(check_remote_copy(log, start));
+    const bool had_records = log.tiering().local_start_offset() < old_end;
+    const Result<void> restarted = context_.logs.restart_after_remote(log.partition(), start.remote->prefix);
+    // These two have changed nothing.
+    if (!restarted && (restarted.error().code == Errc::corrupt || restarted.error().code == Errc::invalid)) {
+      return Error{Errc::invalid, restarted.error().message()};
+    }
+    TRY(fail_directory_on_error(log, restarted));
+    if (had_records) note_truncation(old_end, next_offset);
+    context_.logger.info(
+        "{}: restarted the log at offset {} to follow broker {} in epoch {}. Offsets {} to {} stay in remote storage",
+        log.partition().to_string(), next_offset, leader_, leader_epoch_, start.log_start, next_offset.value - 1);
+    return {};
+  });
+}
+
+// The leader reports a divergence first, so the local records are part of its history.
+Result<void> FollowerLog::check_remote_copy(const storage::PartitionLog& log, const FollowerStart& start) const {
+  const Offset from = std::max(log.tiering().local_start_offset(), start.log_start);
+  if (from >= log.log_end_offset()) return {};
+  const Offset copied_end =
+      TRY(context_.remote_tier->copied_end({partition_->topic_id(), partition_->name()}, start.remote->history, from));
+  if (copied_end >= log.log_end_offset()) return {};
+  return Error{Errc::exists,
+               fmt::format("this replica has offset {}, which neither the leader nor remote storage has, so its log is "
+                           "kept. Copy {} elsewhere. Then delete those records, or move the replica",
+                           copied_end, log.directory())};
 }
 
 Result<bool> FollowerLog::change_position(const std::function<Result<void>(storage::PartitionLog&)>& change) {

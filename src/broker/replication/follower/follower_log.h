@@ -18,6 +18,8 @@
 
 namespace cordwood::broker {
 
+struct FollowerStart;
+
 class FollowerLog {
  public:
   // `context` and `counters` must outlive this object.
@@ -49,6 +51,9 @@ class FollowerLog {
   // The responses to a diverging epoch and to OFFSET_OUT_OF_RANGE. They return whether the position has changed.
   Result<bool> truncate_diverged(const storage::EpochEndOffset& diverging);
   Result<bool> move_into_range(const LogBounds& leader);
+  // The response to OFFSET_MOVED_TO_TIERED_STORAGE. It fails with Errc::exists, and changes nothing, if the log has
+  // records that neither the leader nor the remote tier has.
+  Result<bool> start_after_remote(const FollowerStart& start);
 
  private:
   // What can explain a truncation below the high watermark.
@@ -66,6 +71,7 @@ class FollowerLog {
   Result<void> truncate(storage::PartitionLog& log, Offset offset, std::string_view reason,
                         Cause cause = Cause::election);
   Result<void> restart(storage::PartitionLog& log, Offset offset, std::string_view reason);
+  Result<void> check_remote_copy(const storage::PartitionLog& log, const FollowerStart& start) const;
   Result<void> fail_directory_on_error(const storage::PartitionLog& log, Result<void> truncated);
   void note_truncation(Offset old_end, Offset new_end);
 

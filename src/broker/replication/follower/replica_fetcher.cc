@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "broker/replication/follower/follower_rules.h"
+#include "broker/replication/follower/remote_starter.h"
+#include "broker/replication/special_offsets.h"
 
 namespace cordwood::broker {
 namespace {
@@ -80,11 +82,31 @@ void ReplicaFetcher::apply(const Update& update) {
     failures_ = 0;
     retry_at_ = MonotonicNs{0};
   }
-  const MonotonicNs now = context_.clock.monotonic();
-  if (!update.assigned.empty() && now < short_polls_until_) short_polls_until_ = now + to_ns(kShortPollPeriod);
+  if (!update.assigned.empty()) return hurry(context_.clock.monotonic());
+  if (request_ == Request::none) advance();
+}
+
+void ReplicaFetcher::hurry(MonotonicNs now) {
+  if (now < short_polls_until_) short_polls_until_ = now + to_ns(kShortPollPeriod);
   if (request_ == Request::none) return advance();
-  if (request_ != Request::long_poll || update.assigned.empty() || timer_ != 0) return;
+  if (request_ != Request::long_poll || timer_ != 0) return;
   set_timer(now + to_ns(kLongPollGrace), [this] { overtake_long_poll(); });
+}
+
+void ReplicaFetcher::find_remote_starts() {
+  for (const auto& [assignment, skips_uploaded] : partitions_.take_remote_starts()) {
+    if (!starter_) starter_ = std::make_unique<RemoteStarter>(context_.config, *context_.remote_tier, *loop_, client_id_);
+    const RemoteStarter::Request request{.partition = {assignment.key.topic_id, assignment.partition},
+                                         .leader_epoch = assignment.leader_epoch,
+                                         .leader = *target_.address,
+                                         .metadata_version = target_.metadata_version,
+                                         .skips_uploaded = skips_uploaded};
+    starter_->find_start(request, [this, waiting = assignment](const Result<FollowerStart>& start) {
+      partitions_.on_remote_start(waiting, start);
+      if (start) return hurry(context_.clock.monotonic());
+      if (request_ == Request::none) advance();
+    });
+  }
 }
 
 // The session goes on if it can, because a new one lists every partition.
@@ -115,6 +137,7 @@ void ReplicaFetcher::advance() {
     return on_failure(fmt::format("it has no listener named {} (inter.broker.listener.name)",
                                   context_.config.inter_broker_listener_name));
   }
+  find_remote_starts();
   partitions_.prepare_request(now);
   if (std::vector<FollowerAssignment> lost = partitions_.out_of_range(); !lost.empty()) {
     return find_leader_bounds(lost);
@@ -180,10 +203,8 @@ void ReplicaFetcher::on_fetched(const Result<protocol::Reply<protocol::FetchResp
 // --- ListOffsets ---
 
 void ReplicaFetcher::find_leader_bounds(const std::vector<FollowerAssignment>& partitions) {
-  constexpr std::int64_t kLatest = -1;  // the log end, for a replica
-  constexpr std::int64_t kEarliest = -2;
-  list_offsets(partitions, kLatest, [this, partitions](const Offsets& ends) {
-    list_offsets(partitions, kEarliest, [this, partitions, ends](const Offsets& starts) {
+  list_offsets(partitions, special_offsets::kLatest, [this, partitions](const Offsets& ends) {
+    list_offsets(partitions, special_offsets::kEarliest, [this, partitions, ends](const Offsets& starts) {
       apply_leader_bounds(partitions, ends, starts);
       advance();
     });

@@ -23,6 +23,8 @@
 
 namespace cordwood::broker {
 
+class RemoteStarter;
+
 class ReplicaFetcher {
  public:
   struct Target {
@@ -55,6 +57,9 @@ class ReplicaFetcher {
   using Offsets = protocol::Reply<protocol::ListOffsetsResponse>;
 
   void apply(const Update& update);
+  // Has a partition fetched soon, even if a long poll is under way.
+  void hurry(MonotonicNs now);
+  void find_remote_starts();
   // Sends the next request, or sets the timer if there is nothing to send yet.
   void advance();
   void fetch(MonotonicNs now);
@@ -85,6 +90,7 @@ class ReplicaFetcher {
   // These are used on the loop only.
   std::unique_ptr<protocol::ClientConnection> connection_;
   std::unique_ptr<protocol::ClientConnection> overtaken_;  // stays open until its long poll has ended
+  std::unique_ptr<RemoteStarter> starter_;                 // null until a partition needs it
   FetchSessionClient session_;
   FollowedPartitions partitions_;
   Target target_;

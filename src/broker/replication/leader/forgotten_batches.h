@@ -18,10 +18,16 @@
 
 namespace cordwood::broker {
 
+class RemotePartition;
+
 // Returns the batch that `retry` repeats, if it is one of its producer's last five and precedes those that the log
 // remembers. It reads batch headers backwards from there, up to a limit, and may wait for the disk. Errors: those of
-// PartitionLog::read().
+// PartitionLog::read(), which are out_of_range if the batch may be in remote storage.
 Result<std::optional<storage::CachedBatch>> find_forgotten_batch(const storage::PartitionLog& log,
                                                                  const record::BatchHeader& retry);
+// The same, but it goes on below the local start. It also fails like `remote`.
+Result<std::optional<storage::CachedBatch>> find_forgotten_remote_batch(const storage::PartitionLog& log,
+                                                                        RemotePartition& remote,
+                                                                        const record::BatchHeader& retry);
 
 }  // namespace cordwood::broker

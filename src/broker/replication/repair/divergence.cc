@@ -77,13 +77,22 @@ class DivergenceSearch : public std::enable_shared_from_this<DivergenceSearch> {
 
   void ask(const PeerReplica& peer, Offset offset, std::function<void(std::optional<std::int32_t>)> done) {
     if (offset < peer.log_start || offset >= peer.tip.end) return done(std::nullopt);
+    if (peer.has_only_remotely(offset)) {
+      const Result<LeaderEpoch> epoch = step_.client.remote_epoch(peer, offset);
+      if (!epoch && epoch.error().code != Errc::out_of_range) return wait_for(peer.id, epoch.error());
+      return done(epoch ? std::optional(epoch->value) : std::nullopt);
+    }
     step_.client.read(
         peer, offset,
         [self = shared_from_this(), id = peer.id, offset, done = std::move(done)](const Result<PeerBatches>& read) {
           if (read) return done(epoch_at(offset, read->valid));
-          self->step_.done(RepairOutcome{RepairOutcome::Kind::must_wait,
-                                         fmt::format("broker {} cannot be read: {}", id, read.error().message())});
+          self->wait_for(id, read.error());
         });
+  }
+
+  void wait_for(NodeId peer, const Error& why) {
+    step_.done(
+        RepairOutcome{RepairOutcome::Kind::must_wait, fmt::format("broker {} cannot be read: {}", peer, why.message())});
   }
 
   RepairStep step_;

@@ -21,8 +21,8 @@ class EpochConfirmation : public std::enable_shared_from_this<EpochConfirmation>
     if (peer_index == step_.peers.replicas.size()) return decide_alone();
     const PeerReplica& peer = step_.peers.replicas[peer_index];
     const storage::BatchInfo& ours = hole_.first_doubtful[batch_index];
-    if (ours.last_offset < peer.log_start || ours.last_offset >= peer.tip.end) {
-      is_refuted_ = is_refuted_ || peer.is_leader;
+    if (ours.last_offset < peer.local_start || ours.last_offset >= peer.tip.end) {
+      is_refuted_ = is_refuted_ || peer.is_leader || peer.has_only_remotely(ours.last_offset);
       return compare(peer_index + 1, 0);
     }
     step_.client.read(peer, ours.last_offset,
@@ -72,7 +72,7 @@ class EpochConfirmation : public std::enable_shared_from_this<EpochConfirmation>
   RepairStep step_;
   const storage::Hole hole_;
   const std::function<void(RepairStep)> otherwise_;
-  bool is_refuted_ = false;  // a peer has another batch there, or the leader has none
+  bool is_refuted_ = false;  // a peer has another batch there, the leader has none, or it is in remote storage
 };
 
 }  // namespace

@@ -9,6 +9,8 @@
 #include "broker/authorizer.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/replication/repair/repair_rules.h"
+#include "broker/replication/special_offsets.h"
+#include "remote_log/catalog/log_history.h"
 #include "storage/manager/held_logs.h"
 
 namespace cordwood::broker {
@@ -57,6 +59,10 @@ Result<void> read_held_log(storage::HeldLog& log, Offset from, ByteVector& batch
   const Offset end = std::max(start, TRY(log.tip()).end);
   if (from < start || from > end) {
     into.error_code = ErrorCode::OFFSET_OUT_OF_RANGE;
+    return {};
+  }
+  if (from < TRY(log.local_start())) {
+    into.error_code = ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE;
     return {};
   }
   storage::HeldLog::Read read = TRY(log.read(from));
@@ -110,20 +116,20 @@ bool fetch_from_held_replica(const ServiceEnvironment& env, storage::LogManager&
 bool list_offsets_of_held_replica(const ServiceEnvironment& env, storage::LogManager& logs, Exchange& exchange,
                                   const protocol::ListOffsetsRequest& request) {
   constexpr std::int32_t kDebuggingReplica = -2;
-  constexpr std::int64_t kLatestOffset = -1;
-  constexpr std::int64_t kEarliestOffset = -2;
+  using special_offsets::kEarliest, special_offsets::kEarliestLocal, special_offsets::kLatest;
   if (request.replica_id != kDebuggingReplica || request.topics.size() != 1) return false;
   const protocol::ListOffsetsRequest::Topic& topic = request.topics.front();
   if (topic.partitions.size() != 1) return false;
   const protocol::ListOffsetsRequest::Partition asked = topic.partitions.front();
-  if (asked.timestamp != kLatestOffset && asked.timestamp != kEarliestOffset) return false;
+  if (asked.timestamp != kLatest && asked.timestamp != kEarliest && asked.timestamp != kEarliestLocal) return false;
   const HeldReplica found = find_held_replica(env, logs, exchange, {topic.name, PartitionId{asked.partition_index}},
                                               Operation::describe, asked.current_leader_epoch);
   if (!found.log) return false;
   respond_from_pool(env, exchange, found, [asked](Exchange& waiting, const HeldReplica& held) {
     const auto look_up = [&]() -> Result<Offset> {
+      if (asked.timestamp == kEarliestLocal) return held.log->local_start();
       const Offset start = TRY(held.log->log_start());
-      return asked.timestamp == kEarliestOffset ? start : std::max(start, TRY(held.log->tip()).end);
+      return asked.timestamp == kEarliest ? start : std::max(start, TRY(held.log->tip()).end);
     };
     protocol::ListOffsetsResponse response;
     auto& topic_result = response.topics.emplace_back();
@@ -135,6 +141,9 @@ bool list_offsets_of_held_replica(const ServiceEnvironment& env, storage::LogMan
       const Result<Offset> offset = look_up();
       into.error_code = offset ? ErrorCode::NONE : ErrorCode::KAFKA_STORAGE_ERROR;
       if (offset) into.offset = offset->value;
+      if (offset && asked.timestamp == kEarliestLocal) {
+        into.leader_epoch = remote_log::LogHistory(held.log->epochs(), next(*offset)).epoch_of(*offset).value_or(LeaderEpoch{-1}).value;
+      }
     }
     waiting.answer(response);
   });

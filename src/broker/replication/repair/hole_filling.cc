@@ -7,6 +7,7 @@
 #include <iterator>
 #include <optional>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -35,15 +36,17 @@ std::vector<storage::EpochEntry> epochs_if_complete(storage::HeldLog& log, const
 
 class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
  public:
-  HoleFiller(RepairStep step, const Hole& hole)
+  HoleFiller(RepairStep step, const Hole& hole, std::optional<ByteVector> producer_snapshot)
       : step_(std::move(step)),
         hole_(hole),
+        producer_snapshot_(std::move(producer_snapshot)),
         checkpoints_(step_.log->checkpoints()),
         epochs_(epochs_if_complete(*step_.log, hole)),
         to_(*hole.to) {
     const Result<storage::LogTip> tip = step_.log->tip();
     if (tip && hole.epoch_after != INT32_MAX) last_epoch_ = tip->epoch;
     has_later_batches_ = !tip || tip->end > to_;
+    if (step_.tiered) remote_ = remote_source();
   }
 
   // In a compacted log, a peer's range may have a value that we removed along with its tombstone, or lack a tombstone
@@ -80,6 +83,23 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
  private:
   using BatchId = std::pair<Offset, std::int32_t>;  // the last offset and the leader epoch
 
+  // The sources are the peers, and then the remote tier.
+  std::size_t source_count() const { return step_.peers.replicas.size() + (remote_ ? 1 : 0); }
+  const PeerReplica& source(std::size_t index) const {
+    return index < step_.peers.replicas.size() ? step_.peers.replicas[index] : *remote_;
+  }
+
+  // A remote batch is ours if it has the epoch that our log had there. Without our epochs, it is judged like a batch
+  // that a follower has not seen committed.
+  PeerReplica remote_source() const {
+    const bool knows_epochs = !epochs_.empty() && epochs_.front().start_offset <= std::max(hole_.from, checkpoints_.log_start);
+    return {.partition = step_.tiered->name,
+            .topic_id = step_.tiered->topic_id,
+            .leader_epoch = LeaderEpoch{hole_.epoch_after},
+            .tip = {.end = to_},
+            .remote_history = remote_log::LogHistory(knows_epochs ? epochs_ : std::vector<storage::EpochEntry>(), to_)};
+  }
+
   bool is_same_range(const CopiedRange& copied) const {
     const storage::ReplicaHealth health = step_.log->health();
     if (!copied.is_compacted && hole_.from >= std::max(health.compacted_below, health.sparse_below)) return true;
@@ -94,7 +114,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     last_gap_end_ = cursor_ > hole_.from ? cursor_ : Offset{0};
     epoch_ = hole_.epoch_before;
     next_ = Offset{INT64_MAX};
-    return succeeds(step_.log->begin_fill(hole_));
+    if (!succeeds(step_.log->begin_fill(hole_))) return false;
+    return !producer_snapshot_ || succeeds(step_.log->stage_producer_snapshot(hole_.from, *producer_snapshot_));
   }
 
   bool succeeds(const Result<void>& result) {
@@ -127,10 +148,12 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   }
 
   void copy_from(std::size_t index, CopyRange range, std::function<void(const CopiedRange&)> then) {
-    copy_range(step_.client, step_.peers.replicas[index], step_.log, std::move(range),
-               [self = shared_from_this(), then = std::move(then)](const Result<CopiedRange>& copied) {
+    // An object that is lost would otherwise keep the replica waiting for ever.
+    const bool may_fail = source(index).remote_history && step_.accepts_loss;
+    copy_range(step_.client, source(index), step_.log, std::move(range),
+               [self = shared_from_this(), may_fail, then = std::move(then)](const Result<CopiedRange>& copied) {
                  if (!copied) return self->step_.done(copied.error());
-                 if (copied->end == CopiedRange::End::peer_failed) self->note_failure(*copied);
+                 if (copied->end == CopiedRange::End::peer_failed && !may_fail) self->note_failure(*copied);
                  then(*copied);
                });
   }
@@ -141,7 +164,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   }
 
   void note(std::size_t index, const CopiedRange& copied) {
-    if (copied.bytes > ByteCount{0}) sources_.insert(step_.peers.replicas[index].id.value);
+    if (copied.bytes > ByteCount{0}) sources_.insert(source(index).name());
     bytes_ += copied.bytes;
     min_base_ = cursor_ = copied.reached;
     epoch_ = copied.last_epoch;
@@ -156,8 +179,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
       has_peer_with_gap_ = has_other_batch_ = false;
       candidates_.clear();
     }
-    if (index == step_.peers.replicas.size()) return pass_gap();
-    copy_from(index, range_for(step_.peers.replicas[index]), [this, index](const CopiedRange& copied) {
+    if (index == source_count()) return pass_gap();
+    copy_from(index, range_for(source(index)), [this, index](const CopiedRange& copied) {
       if (copied.end == CopiedRange::End::diverged) return cut();
       if (copied.reached > cursor_) {
         note(index, copied);
@@ -202,6 +225,11 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     // The high watermarks are only lower bounds, so a cut could remove the last copy of committed batches.
     if (has_later_batches_ && (candidates_.size() == 1 || (candidates_.size() > 1 && !step_.accepts_loss))) {
       return choose_candidate();
+    }
+    const auto tiered = std::ranges::find_if(peers, [&](const PeerReplica& peer) { return peer.has_only_remotely(cursor_); });
+    if (tiered != peers.end() && !has_peer_with_gap_ && !step_.accepts_loss) {
+      step_.peers.silence = fmt::format("broker {} has it in remote storage, where this broker cannot find it", tiered->id);
+      return wait();
     }
     if (has_peer_with_gap_ && step_.is_compacted) {
       may_lack_tombstone_ = true;
@@ -270,7 +298,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   void commit(bool is_identical) {
     RepairOutcome outcome{.bytes = bytes_};
     if (!sources_.empty()) {
-      outcome.text = fmt::format("copied offsets {} to {} from broker {}", hole_.from, to_.value - 1,
+      outcome.text = fmt::format("copied offsets {} to {} from {}", hole_.from, to_.value - 1,
                                  fmt::join(sources_, " and "));
     }
     if (lost_from_ && !(step_.is_compacted && hole_.size() == ByteCount{0})) {
@@ -298,6 +326,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
 
   RepairStep step_;
   const Hole hole_;
+  const std::optional<ByteVector> producer_snapshot_;
+  std::optional<PeerReplica> remote_;  // stands for the remote tier
   const storage::HeldLog::Checkpoints checkpoints_;
   const std::vector<storage::EpochEntry> epochs_;
   const Offset to_;
@@ -313,7 +343,7 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   std::set<BatchId> candidates_;  // the peers' batches at the cursor that may be ours, but are not known to be
   std::optional<BatchId> chosen_;
   ByteCount bytes_;
-  std::set<std::int32_t> sources_;
+  std::set<std::string> sources_;
   std::optional<Offset> lost_from_;
   Offset lost_to_;
   int gaps_ = 0;
@@ -327,8 +357,12 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
 
 void fill_hole(RepairStep step, const Hole& hole) {
   const bool needs_care = step.is_compacted && *hole.to > std::max(hole.from, step.log->checkpoints().log_start);
-  const auto filler = std::make_shared<HoleFiller>(std::move(step), hole);
+  const auto filler = std::make_shared<HoleFiller>(std::move(step), hole, std::nullopt);
   return needs_care ? filler->try_identical_range(0) : filler->merge();
+}
+
+void fill_head(RepairStep step, const Hole& hole, ByteVector producer_snapshot) {
+  std::make_shared<HoleFiller>(std::move(step), hole, std::move(producer_snapshot))->merge();
 }
 
 Result<RepairOutcome> cut_at_hole(io::FileSystem& fs, storage::HeldLog& log, const Hole& hole) {

@@ -53,10 +53,9 @@ Result<bool> stage_own_tail(storage::HeldLog& log, Offset from) {
   }
 }
 
-// Calls `then` after the commit, or after a copy that is not complete.
-void replace_log(const StepPtr& step, const PeerReplica& peer, OldLog old, AfterCopy then) {
-  if (!step_goes_on(*step, step->log->begin_replacement(peer.log_start))) return;
-  copy_to_end(step, peer, {.from = peer.log_start}, [step, peer, old, then = std::move(then)](CopiedRange copied) {
+// Goes on with a replacement that has begun at the peer's local start.
+void copy_local_log(const StepPtr& step, const PeerReplica& peer, OldLog old, AfterCopy then) {
+  copy_to_end(step, peer, {.from = peer.local_start}, [step, peer, old, then = std::move(then)](CopiedRange copied) {
     if (copied.end != CopiedRange::End::complete) return then(copied);
     if (old == OldLog::goes_on) {
       const Result<bool> is_staged = stage_own_tail(*step->log, peer.tip.end);
@@ -80,6 +79,35 @@ void replace_log(const StepPtr& step, const PeerReplica& peer, OldLog old, After
     step->log->advance_log_start(peer.log_start);
     then(copied);
   });
+}
+
+// Whether remote storage has those of our records that lie before the peer's local start.
+Result<bool> is_covered_remotely(const RepairStep& step, const PeerReplica& peer, const RemoteStart& start) {
+  const Offset from = std::max(TRY(step.log->local_start()), peer.log_start);
+  const Offset end = std::min(TRY(step.log->tip()).end, peer.local_start);
+  return from >= end || TRY(step.client.copied_end(*step.tiered, start.history, from)) >= end;
+}
+
+// Calls `then` after the commit, or after a copy that is not complete.
+void replace_log(const StepPtr& step, const PeerReplica& peer, OldLog old, AfterCopy then) {
+  if (peer.local_start == peer.log_start) {
+    if (!step_goes_on(*step, step->log->begin_replacement(peer.log_start))) return;
+    return copy_local_log(step, peer, old, std::move(then));
+  }
+  const auto on_start = [step, peer, old, then = std::move(then)](const Result<RemoteStart>& start) {
+    if (!start) {
+      return then({.end = CopiedRange::End::peer_failed,
+                   .problem = fmt::format("broker {} has the offsets before {} in remote storage, which cannot be read: {}",
+                                          peer.id, peer.local_start, start.error().message())});
+    }
+    const Result<bool> is_covered = is_covered_remotely(*step, peer, *start);
+    if (!is_covered) return step->done(is_covered.error());
+    if (!step_goes_on(*step, step->log->begin_replacement_after(start->prefix))) return;
+    copy_local_log(step, peer, *is_covered || old != OldLog::is_covered ? old : OldLog::may_have_more, then);
+  };
+  const Result<LeaderEpoch> epoch = step->client.remote_epoch(peer, peer.local_start - OffsetDelta{1});
+  if (!epoch) return on_start(epoch.error());
+  step->client.find_remote_start(*step->tiered, peer.local_start, *epoch, peer.log_start, on_start);
 }
 
 RepairOutcome replacement_outcome(const PeerReplica& peer, const CopiedRange& copied) {
@@ -153,6 +181,10 @@ class LogCompletion : public std::enable_shared_from_this<LogCompletion> {
     best_ = *best;
     if (step_->has_diverged) return replace(OldLog::may_have_more);
     if (tip_.epoch < 0 || best_.log_start >= tip_.end) return replace(OldLog::is_covered);
+    if (best_.local_start >= tip_.end) {
+      const Result<LeaderEpoch> epoch = step_->client.remote_epoch(best_, tip_.end - OffsetDelta{1});
+      return replace(epoch && epoch->value == tip_.epoch ? OldLog::is_covered : OldLog::may_have_more);
+    }
     step_->client.read(best_, tip_.end - OffsetDelta{1},
                        [self = shared_from_this()](const Result<PeerBatches>& read) { self->on_common_batch(read); });
   }

@@ -33,7 +33,7 @@ LogRepairer::LogRepairer(const RepairContext& context, RepairBoard& board, std::
       board_(board),
       on_released_(std::move(on_released)),
       loop_(std::move(loop)),
-      client_(context.config, *loop_) {}
+      client_(context.config, *loop_, context.remote_tier) {}
 
 LogRepairer::~LogRepairer() {
   loop_->stop();
@@ -159,6 +159,7 @@ void LogRepairer::repair_hole(const Round& round, storage::Hole hole) {
   }
   if (!hole.to && !hole.whole_until) return on_outcome(round, cut_at_hole(*context_.environment.fs, *round.log, hole));
   const auto replace = [hole](RepairStep step) {
+    if (step.tiered && hole.precedes_segments) return repair_tiered_head(std::move(step), hole);
     return hole.to ? fill_hole(std::move(step), hole) : step.done(cut_at_hole(step.fs, *step.log, hole));
   };
   if (!hole.whole_until) return ask_peers(round, replace);
@@ -172,7 +173,10 @@ bool LogRepairer::is_within_grace(const Job& job) const {
 }
 
 void LogRepairer::ask_peers(const Round& round, std::function<void(RepairStep)> step) {
-  client_.survey(*round.image, round.partition, [this, round, step = std::move(step)](PeerSurvey peers) {
+  std::optional<remote_log::TopicIdPartition> tiered;
+  if (round.log->is_tiered()) tiered = {round.image->topic(round.partition.topic)->id, round.partition};
+  const PeerClient::Tiering tiering = tiered ? PeerClient::Tiering::on : PeerClient::Tiering::off;
+  client_.survey(*round.image, round.partition, tiering, [this, round, tiered, step = std::move(step)](PeerSurvey peers) {
     step({.fs = *context_.environment.fs,
           .client = client_,
           .log = round.log,
@@ -182,6 +186,7 @@ void LogRepairer::ask_peers(const Round& round, std::function<void(RepairStep)> 
           .accepts_loss = jobs_.at(round.partition).history.accepts_loss,
           .is_impatient = !round.log->health().has_evidence() && !is_within_grace(jobs_.at(round.partition)),
           .counts_as_complete = counts_as_complete(round.state, context_.config.node_id),
+          .tiered = tiered,
           .done = [this, round](const Result<RepairOutcome>& outcome) { on_outcome(round, outcome); }});
   });
 }

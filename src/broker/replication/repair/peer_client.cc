@@ -10,6 +10,7 @@
 
 #include "broker/common/node_errors.h"
 #include "broker/replication/repair/repair_rules.h"
+#include "broker/replication/special_offsets.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/list_offsets.h"
 
@@ -45,7 +46,7 @@ Result<PeerBatches> peer_batches_in(protocol::Reply<protocol::FetchResponse> rep
   }
   const protocol::FetchResponse::Partition& partition = response.responses.front().partitions.front();
   PeerBatches read{
-      .next = next(from), .high_watermark = Offset{partition.high_watermark}, .frame = std::move(reply.frame)};
+      .next = next(from), .high_watermark = Offset{partition.high_watermark}, .owner = std::move(reply.frame)};
   if (partition.error_code == ErrorCode::CORRUPT_MESSAGE) {
     // A held replica names the end of its hole in this field.
     read.next = std::max(read.next, Offset{partition.last_stable_offset});
@@ -61,7 +62,11 @@ Result<PeerBatches> peer_batches_in(protocol::Reply<protocol::FetchResponse> rep
 
 }  // namespace
 
-void PeerClient::survey(const metadata::Image& image, const TopicPartition& partition,
+std::string PeerReplica::name() const {
+  return remote_history ? "remote storage" : fmt::format("broker {}", id);
+}
+
+void PeerClient::survey(const metadata::Image& image, const TopicPartition& partition, Tiering tiering,
                         std::function<void(PeerSurvey)> done) {
   struct Gathering {
     PeerSurvey survey;
@@ -86,6 +91,7 @@ void PeerClient::survey(const metadata::Image& image, const TopicPartition& part
     ++gathering->waiting;
     probe({id, *address, partition, image.topic(partition.topic)->id, LeaderEpoch{state.leader_epoch},
            state.leader == id},
+          tiering,
           [gathering, count_down, id](Result<PeerReplica> peer) {
             if (peer) {
               gathering->survey.replicas.push_back(std::move(*peer));
@@ -98,33 +104,51 @@ void PeerClient::survey(const metadata::Image& image, const TopicPartition& part
   count_down();
 }
 
-void PeerClient::probe(PeerReplica peer, std::function<void(Result<PeerReplica>)> done) {
-  constexpr std::int64_t kLatest = -1;
-  constexpr std::int64_t kEarliest = -2;
+void PeerClient::probe(PeerReplica peer, Tiering tiering, std::function<void(Result<PeerReplica>)> done) {
   const auto found = std::make_shared<PeerReplica>(std::move(peer));
-  const auto on_end = [this, found, done](const Result<Offset>& end) {
+  const auto on_end = [this, found, done](const Result<Listed>& end) {
     if (!end) return done(end.error());
-    found->tip.end = std::max(*end, found->log_start);
-    find_last_batch(*found, {found->log_start, found->tip.end, found->tip.end - OffsetDelta{1}}, done);
+    found->tip.end = std::max(end->offset, found->local_start);
+    find_last_batch(*found, {found->local_start, found->tip.end, found->tip.end - OffsetDelta{1}}, done);
   };
-  list_offset(*found, kEarliest, [this, found, done = std::move(done), on_end](const Result<Offset>& start) {
-    if (!start) return done(start.error());
-    found->log_start = *start;
-    list_offset(*found, kLatest, on_end);
-  });
+  const auto on_local_start = [this, found, done, on_end](const Result<Listed>& local) {
+    if (!local) return done(local.error());
+    found->local_start = std::max(local->offset, found->log_start);
+    found->local_start_epoch = local->epoch;
+    list_offset(*found, special_offsets::kLatest, on_end);
+  };
+  list_offset(*found, special_offsets::kEarliest,
+              [this, found, tiering, done = std::move(done), on_local_start](const Result<Listed>& start) {
+                if (!start) return done(start.error());
+                found->log_start = start->offset;
+                if (tiering == Tiering::off) return on_local_start(start);
+                list_offset(*found, special_offsets::kEarliestLocal, on_local_start);
+              });
+}
+
+// All records of an idle topic end up in remote storage. Such a log is no worse than one with local batches.
+Result<PeerReplica> PeerClient::with_remote_tip(PeerReplica peer) const {
+  const Offset last = peer.tip.end - OffsetDelta{1};
+  if (peer.tip.epoch >= 0 || !peer.has_only_remotely(last)) return peer;
+  const Result<LeaderEpoch> epoch = remote_epoch(peer, last);
+  if (!epoch && epoch.error().code != Errc::out_of_range) return epoch.error();
+  peer.tip.epoch = (epoch ? *epoch : peer.local_start_epoch.value_or(LeaderEpoch{-1})).value;
+  // Only committed records are uploaded.
+  if (epoch) peer.high_watermark = std::max(peer.high_watermark, peer.tip.end);
+  return peer;
 }
 
 // A compacted log that has lost its last segment may end with a gap. A binary search then finds the batch before it.
 void PeerClient::find_last_batch(PeerReplica peer, TipSearch search, std::function<void(Result<PeerReplica>)> done) {
-  const Offset from = std::max(search.next, peer.log_start);
+  const Offset from = std::max(search.next, peer.local_start);
   const auto on_read = [this, peer, search, from, done = std::move(done)](const Result<PeerBatches>& read) mutable {
     if (!read) return done(read.error());
     peer.high_watermark = read->high_watermark;
     if (read->is_at_end) {
       search.high = from;
     } else if (read->valid.batches.empty()) {
-      peer.has_corrupt_tip = peer.log_start < peer.tip.end;
-      return done(peer);
+      peer.has_corrupt_tip = peer.local_start < peer.tip.end;
+      return done(with_remote_tip(peer));
     } else {
       // Later batches may have been appended since the end was listed.
       const storage::BatchInfo& batch = read->valid.batches.front().info;
@@ -136,18 +160,20 @@ void PeerClient::find_last_batch(PeerReplica peer, TipSearch search, std::functi
       return find_last_batch(peer, search, std::move(done));
     }
     peer.tip.end = std::min(peer.tip.end, search.low);
-    done(peer);
+    done(with_remote_tip(peer));
   };
   request_batches(peer, from, on_read);
 }
 
 void PeerClient::list_offset(const PeerReplica& peer, std::int64_t timestamp,
-                             std::function<void(Result<Offset>)> done) {
+                             std::function<void(Result<Listed>)> done) {
   protocol::ListOffsetsRequest request{.replica_id = kPeerDebuggingReplica};
   request.topics.push_back(
       {peer.partition.topic, {{peer.partition.partition.value, peer.leader_epoch.value, timestamp}}});
+  const std::int16_t version =
+      timestamp == special_offsets::kEarliestLocal ? special_offsets::kEarliestLocalVersion : kPeerListOffsetsVersion;
   protocol::call<protocol::ListOffsetsResponse>(
-      connection_to(peer), request, kPeerListOffsetsVersion, timeout(),
+      connection_to(peer), request, version, timeout(),
       [done = std::move(done)](const Result<protocol::Reply<protocol::ListOffsetsResponse>>& reply) {
         if (!reply) return done(reply.error());
         const auto& topics = reply->message.topics;
@@ -157,11 +183,13 @@ void PeerClient::list_offset(const PeerReplica& peer, std::int64_t timestamp,
         const auto& listed = topics.front().partitions.front();
         if (listed.error_code != ErrorCode::NONE) return done(peer_error(listed.error_code));
         if (listed.offset < 0) return done(peer_error(ErrorCode::OFFSET_NOT_AVAILABLE));
-        done(Offset{listed.offset});
+        done(Listed{Offset{listed.offset},
+                    listed.leader_epoch < 0 ? std::nullopt : std::optional(LeaderEpoch{listed.leader_epoch})});
       });
 }
 
 void PeerClient::read(const PeerReplica& peer, Offset from, std::function<void(Result<PeerBatches>)> done) {
+  if (peer.remote_history) return read_remote(peer, from, std::move(done));
   request_batches(peer, from, [from, done = std::move(done)](Result<PeerBatches> read) {
     if (read && read->is_at_end) return done(Error{Errc::io, fmt::format("it sent no records at offset {}", from)});
     done(std::move(read));
@@ -184,6 +212,55 @@ void PeerClient::request_batches(const PeerReplica& peer, Offset from, std::func
         done(peer_batches_in(std::move(*reply), from));
       });
 }
+
+// --- the remote tier ---
+
+Result<RemoteTier*> PeerClient::tier() const {
+  if (remote_.tier() != nullptr) return remote_.tier();
+  return Error{Errc::unsupported, "this broker has no settings for remote storage"};
+}
+
+Result<LeaderEpoch> PeerClient::remote_epoch(const PeerReplica& peer, Offset offset) const {
+  return TRY(tier())->epoch_at({peer.topic_id, peer.partition}, offset,
+                               peer.local_start_epoch.value_or(peer.leader_epoch));
+}
+
+Result<Offset> PeerClient::copied_end(const remote_log::TopicIdPartition& partition,
+                                      const remote_log::LogHistory& history, Offset from) const {
+  return TRY(tier())->copied_end(partition, history, from);
+}
+
+void PeerClient::find_remote_start(const remote_log::TopicIdPartition& partition, Offset next_offset,
+                                   LeaderEpoch last_epoch, Offset log_start,
+                                   std::function<void(Result<RemoteStart>)> done) {
+  if (const Result<RemoteTier*> usable = tier(); !usable) return done(usable.error());
+  remote_.run<RemoteStart>(
+      partition, [=](RemotePartition& remote) { return remote.start_at(next_offset, last_epoch, log_start); },
+      std::move(done));
+}
+
+void PeerClient::read_remote(const PeerReplica& source, Offset from, std::function<void(Result<PeerBatches>)> done) {
+  const remote_log::TopicIdPartition partition{source.topic_id, source.partition};
+  remote_log::LogHistory history = *source.remote_history;
+  if (history.epochs().empty()) {
+    const Result<LeaderEpoch> epoch = remote_epoch(source, from);
+    if (!epoch && epoch.error().code != Errc::out_of_range) return done(epoch.error());
+    if (epoch) history = remote_log::LogHistory({{*epoch, from}}, history.log_end());
+  }
+  // The catalog knows this without the store, which may be slow.
+  const Result<Offset> end = copied_end(partition, history, from);
+  if (!end) return done(end.error());
+  if (*end == from) return done(PeerBatches{.next = Offset{INT64_MAX}});
+  remote_.run<ByteVector>(
+      partition, [history, from](RemotePartition& remote) { return remote.read(history, from); },
+      [end = *end, done = std::move(done)](Result<ByteVector> bytes) {
+        if (!bytes) return done(bytes.error());
+        const auto owner = std::make_shared<const ByteVector>(std::move(*bytes));
+        done(PeerBatches{.valid = storage::split_replicated_batches(*owner), .next = end, .owner = owner});
+      });
+}
+
+// --- connections ---
 
 protocol::ClientConnection& PeerClient::connection_to(const PeerReplica& peer) {
   std::unique_ptr<protocol::ClientConnection>& connection = connections_[peer.address];

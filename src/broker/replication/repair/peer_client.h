@@ -1,4 +1,5 @@
 // Reads the logs of other replicas, leaders or not, with ListOffsets and Fetch. The peers may be Kafka brokers.
+// For a tiered partition, it also reads the remote tier.
 //
 // Thread safety: use it on its loop only, and destroy it after that loop has stopped. Callbacks run on the loop.
 #pragma once
@@ -7,12 +8,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "base/uuid.h"
 #include "broker/config.h"
 #include "broker/metadata/image.h"
+#include "broker/replication/remote_tier.h"
 #include "protocol/client_connection.h"
 #include "storage/repair/held_log.h"
 
@@ -32,6 +35,17 @@ struct PeerReplica {
   storage::LogTip tip;
   bool has_corrupt_tip = false;  // its epoch is then unknown
   bool has_diverged = false;     // from the committed log; see mark_diverged_logs()
+  // It has the records from its log start up to this offset, but serves none of them: they are in remote storage.
+  Offset local_start;
+  std::optional<LeaderEpoch> local_start_epoch;
+
+  // Set if this stands for the remote tier and not for a broker. Without epochs, it has the records of the newest
+  // history that does not exceed `leader_epoch`.
+  std::optional<remote_log::LogHistory> remote_history;
+
+  bool has_only_remotely(Offset offset) const { return log_start <= offset && offset < local_start; }
+  // For messages.
+  std::string name() const;
 };
 
 struct PeerSurvey {
@@ -47,24 +61,46 @@ struct PeerBatches {
   storage::ReplicatedBatches valid;  // empty if the peer's copy is corrupt at that offset
   Offset next;                       // in that case, the next offset that is worth asking for
   Offset high_watermark;
-  std::shared_ptr<protocol::Frame> frame;  // owns the bytes
-  bool is_at_end = false;                  // the peer has no batch from that offset on
+  std::shared_ptr<const void> owner;  // of the bytes
+  bool is_at_end = false;             // the peer has no batch from that offset on
 };
 
 class PeerClient {
  public:
-  // Both must outlive this object.
-  PeerClient(const Config& config, protocol::ClientLoop& loop) : config_(config), loop_(loop) {}
+  enum class Tiering : std::uint8_t { off, on };
+
+  // All must outlive this object. `tier` may be null.
+  PeerClient(const Config& config, protocol::ClientLoop& loop, RemoteTier* tier)
+      : config_(config), loop_(loop), remote_(tier, loop) {}
 
   // Asks all other replicas of the partition where their logs start and end. `done` may run before this returns.
-  void survey(const metadata::Image& image, const TopicPartition& partition, std::function<void(PeerSurvey)> done);
-  // Reads about a megabyte from the first batch that reaches `from`, which must lie inside the peer's log.
+  void survey(const metadata::Image& image, const TopicPartition& partition, Tiering tiering,
+              std::function<void(PeerSurvey)> done);
+  // Reads about a megabyte from the first batch that reaches `from`, which must lie inside the peer's local log.
   void read(const PeerReplica& peer, Offset from, std::function<void(Result<PeerBatches>)> done);
+
+  // These three fail like the RemoteTier, and with Errc::unsupported if the broker has no remote storage.
+  // The leader epoch of an offset that the peer has only remotely.
+  Result<LeaderEpoch> remote_epoch(const PeerReplica& peer, Offset offset) const;
+  Result<Offset> copied_end(const remote_log::TopicIdPartition& partition, const remote_log::LogHistory& history,
+                            Offset from) const;
+  // See RemotePartition::start_at(). `done` may run before this returns.
+  void find_remote_start(const remote_log::TopicIdPartition& partition, Offset next_offset, LeaderEpoch last_epoch,
+                         Offset log_start, std::function<void(Result<RemoteStart>)> done);
+
   // Closes the connections. No request may be outstanding.
   void disconnect() { connections_.clear(); }
 
  private:
-  void probe(PeerReplica peer, std::function<void(Result<PeerReplica>)> done);
+  struct Listed {
+    Offset offset;
+    std::optional<LeaderEpoch> epoch;
+  };
+
+  void probe(PeerReplica peer, Tiering tiering, std::function<void(Result<PeerReplica>)> done);
+  Result<PeerReplica> with_remote_tip(PeerReplica peer) const;
+  void read_remote(const PeerReplica& source, Offset from, std::function<void(Result<PeerBatches>)> done);
+  Result<RemoteTier*> tier() const;
   // The last batch ends at or above `low`, and at or below `high`.
   struct TipSearch {
     Offset low;
@@ -73,12 +109,13 @@ class PeerClient {
   };
   void find_last_batch(PeerReplica peer, TipSearch search, std::function<void(Result<PeerReplica>)> done);
   void request_batches(const PeerReplica& peer, Offset from, std::function<void(Result<PeerBatches>)> done);
-  void list_offset(const PeerReplica& peer, std::int64_t timestamp, std::function<void(Result<Offset>)> done);
+  void list_offset(const PeerReplica& peer, std::int64_t timestamp, std::function<void(Result<Listed>)> done);
   protocol::ClientConnection& connection_to(const PeerReplica& peer);
   DurationMs timeout() const;
 
   const Config& config_;
   protocol::ClientLoop& loop_;
+  RemoteCalls remote_;
   std::map<protocol::NodeAddress, std::unique_ptr<protocol::ClientConnection>> connections_;
 };
 

@@ -25,7 +25,7 @@ class RangeCopy : public std::enable_shared_from_this<RangeCopy> {
   void read_next() {
     if (copied_.reached >= range_.to) return finish(End::complete);
     if (copied_.reached >= peer_.tip.end) return finish(lacks_until(Offset{INT64_MAX}));
-    if (copied_.reached < peer_.log_start) return finish(lacks_until(peer_.log_start));
+    if (copied_.reached < peer_.local_start) return finish(lacks_until(peer_.local_start));
     client_.read(peer_, copied_.reached,
                  [self = shared_from_this()](const Result<PeerBatches>& read) { self->on_read(read); });
   }
@@ -35,7 +35,7 @@ class RangeCopy : public std::enable_shared_from_this<RangeCopy> {
 
   void on_read(const Result<PeerBatches>& read) {
     if (!read) {
-      copied_.problem = fmt::format("broker {} cannot be read: {}", peer_.id, read.error().message());
+      copied_.problem = fmt::format("{} cannot be read: {}", peer_.name(), read.error().message());
       return finish(End::peer_failed);
     }
     const std::span<const storage::BatchToAppend> batches = read->valid.batches;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "broker/replication/repair/peer_client.h"
@@ -38,6 +39,7 @@ struct RepairStep {
   bool is_impatient = false;        // they also do for a log that is only unproven
   bool counts_as_complete = false;  // for the controller
   bool has_diverged = false;        // see mark_diverged_logs()
+  std::optional<remote_log::TopicIdPartition> tiered;  // set if the partition is
   std::function<void(Result<RepairOutcome>)> done;
 
   bool has_heard_all() const { return peers.silence.empty() || accepts_loss; }
@@ -45,6 +47,10 @@ struct RepairStep {
 
 // Fills a hole whose `to` is set. It cuts the log there instead if the rest was never committed.
 void fill_hole(RepairStep step, const storage::Hole& hole);
+// The same for a hole before the first segment, with the producer snapshot at its start.
+void fill_head(RepairStep step, const storage::Hole& hole, ByteVector producer_snapshot);
+// Deals with a hole before the first segment of a tiered log. Only the part that is not in remote storage is a fault.
+void repair_tiered_head(RepairStep step, const storage::Hole& hole);
 // Accepts the leader epochs of a hole that has `whole_until`, or calls `otherwise` if they are corrupt.
 void confirm_epochs(RepairStep step, const storage::Hole& hole, std::function<void(RepairStep)> otherwise);
 // Removes the hole and all that follows it. It needs no peer.
