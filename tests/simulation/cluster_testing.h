@@ -128,7 +128,7 @@ class TestCluster {
   // Null if the broker is stopped or has no such replica. Do not keep it beyond the broker's process.
   std::shared_ptr<Partition> replica(int node, const TopicPartition& partition);
   storage::PartitionLog& log(int node, const TopicPartition& partition);
-  // All batches of a replica, from its log start to its log end.
+  // All batches of a replica, from its local start to its log end.
   ByteVector log_bytes(int node, const TopicPartition& partition);
   // Waits until all replicas are in the ISR and have the leader's log end as their log end and high watermark.
   void wait_until_in_sync(const TopicPartition& partition);

@@ -10,7 +10,9 @@ namespace cordwood::broker::simulation {
 // Prints the journal's entries as they are written, if CORDWOOD_SIMULATION_LOG is set.
 void print_journal_on_request(Journal& journal);
 
-// All batches of a log, from its log start to its log end.
+// About a megabyte of batches, from the one that holds `from`.
+Result<ByteVector> read_batches(const storage::PartitionLog& log, Offset from, storage::ReadLimit limit);
+// All local batches of a log, from its local start to its log end.
 ByteVector read_whole_log(const storage::PartitionLog& log);
 Result<ByteVector> try_read_whole_log(const storage::PartitionLog& log);
 

@@ -4,6 +4,9 @@
 
 #include "base/check.h"
 #include "base/uuid.h"
+#include "remote_log/layouts/local_tiered_layout.h"
+#include "remote_log/stores/directory_store.h"
+#include "remote_log/stores/faulty_store.h"
 
 namespace cordwood::broker::simulation {
 namespace {
@@ -24,6 +27,12 @@ Result<Config> node_config(const ClusterOptions& options, NodeId node, const std
       {"transaction.state.log.min.isr", std::to_string(std::min(options.brokers, 2))},
       {"group.initial.rebalance.delay.ms", "0"},
   };
+  if (options.has_remote_storage) {
+    settings.emplace_back("cordwood.remote.storage", fmt::format("file://{}", kRemoteDirectory));
+    settings.emplace_back("rlmm.config.remote.log.metadata.topic.num.partitions", "1");
+    settings.emplace_back("rlmm.config.remote.log.metadata.topic.replication.factor", replicas);
+    settings.emplace_back("rlmm.config.remote.log.metadata.topic.min.isr", std::to_string(std::min(options.brokers, 2)));
+  }
   if (options.is_single_node) {
     settings.emplace_back("listeners", "PLAINTEXT://broker1:9092,CONTROLLER://broker1:9093");
   } else if (node == kController) {
@@ -57,13 +66,34 @@ Result<std::unique_ptr<SimulatedCluster>> SimulatedCluster::create(const Cluster
   std::vector<NodeId> nodes = cluster->brokers_;
   if (!options.is_single_node) nodes.push_back(kController);
   const std::string cluster_id = Uuid::random(cluster->scheduler_.random()).to_string();
+  if (options.has_remote_storage) TRY(cluster->open_remote_store());
   for (const NodeId node : nodes) {
     Config config = TRY(node_config(options, node, cluster_id, cluster->journal_));
     const auto program = node == kController ? Machine::Program::controller : Machine::Program::broker;
     cluster->machines_[node] = std::make_unique<Machine>(cluster->scheduler_, cluster->network_, cluster->journal_,
                                                          std::move(config), program);
+    cluster->machines_[node]->start_options().object_store = cluster->remote_store_;
   }
   return cluster;
+}
+
+Result<void> SimulatedCluster::open_remote_store() {
+  remote_disk_ = std::make_unique<io::MemFileSystem>(&scheduler_);
+  const remote_log::StoreEnvironment environment{remote_disk_.get(), &scheduler_, &scheduler_.random(), &store_logger_};
+  std::shared_ptr<remote_log::ObjectStore> directory = TRY(remote_log::open_directory_store(
+      {.root = io::join(kRemoteDirectory, remote_log::kLocalTieredRoot)}, environment));
+  remote_store_ = std::make_shared<remote_log::FaultyStore>(std::move(directory), scheduler_.random().next());
+  return {};
+}
+
+remote_log::FaultyStore& SimulatedCluster::remote_store() {
+  CHECK(remote_store_ != nullptr, "the cluster has remote storage");
+  return *remote_store_;
+}
+
+io::MemFileSystem& SimulatedCluster::remote_disk() {
+  CHECK(remote_disk_ != nullptr, "the cluster has remote storage");
+  return *remote_disk_;
 }
 
 Machine& SimulatedCluster::machine(NodeId node) {

@@ -92,6 +92,7 @@ class SimulatedCluster {
   Scheduler scheduler_;
   Journal journal_{scheduler_};
   SimulatedNetwork network_{scheduler_};
+  JournalLogger store_logger_{journal_, "store"};
   std::unique_ptr<io::MemFileSystem> remote_disk_;
   std::shared_ptr<remote_log::FaultyStore> remote_store_;
   std::map<NodeId, std::unique_ptr<Machine>> machines_;

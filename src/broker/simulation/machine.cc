@@ -32,6 +32,7 @@ struct Machine::Running {
   SimulatedExecutor timers{process, "timers"};
   SimulatedExecutor io{process, "io"};
   SimulatedExecutor background{process, "background"};
+  SimulatedExecutor remote{process, "remote"};
   std::unique_ptr<Broker> broker;
   std::unique_ptr<ControllerNode> controller;
   std::optional<Listener> listener;
@@ -87,6 +88,7 @@ Result<void> Machine::start_broker(storage::LogEnvironment environment) {
   options.timer_executor = &running.timers;
   options.io_executor = &running.io;
   options.background_executor = &running.background;
+  options.remote_executor = &running.remote;
   options.network = &running.network;
   running.broker = TRY(Broker::start(std::move(environment), config_, std::move(options)));
   Broker& broker = *running.broker;
@@ -149,7 +151,7 @@ void Machine::shut_down() {
   const Result<void> closed = running.broker != nullptr ? running.broker->shut_down() : running.controller->shut_down();
   if (running.process.is_killed()) return;
   if (!closed) fail(closed.error());
-  for (SimulatedExecutor* executor : {&running.timers, &running.io, &running.background}) executor->stop();
+  for (SimulatedExecutor* executor : {&running.timers, &running.io, &running.background, &running.remote}) executor->stop();
   // The responses that the shutdown gave are ahead of this function in the loop's queue.
   running.event_loop.post([this, &running] {
     running.listener->disconnect_all();
@@ -244,6 +246,8 @@ void Machine::stall(Thread thread, DurationMs duration) {
       return running_->io.stall(duration);
     case Thread::background:
       return running_->background.stall(duration);
+    case Thread::remote:
+      return running_->remote.stall(duration);
   }
 }
 

@@ -19,6 +19,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 SEEDS = "1-200"
 DISK_SEEDS = "100000-100999"
+TIERED_SEEDS = "300000-300499"
 # Only disk faults reach the code in these folders.
 REPAIR_FOLDERS = {"repair", "health"}
 # A mutant that only keeps the cluster from recovering would prove little about the safety checks.
@@ -89,6 +90,12 @@ def find_violation(program, seeds):
     return found
 
 
+def seeds_for(patch: Path, source: Path) -> str:
+    if patch.name.startswith("tiered_"):
+        return TIERED_SEEDS
+    return DISK_SEEDS if source.parent.name in REPAIR_FOLDERS else SEEDS
+
+
 def source_root(build):
     cache = (build / "CMakeCache.txt").read_text()
     return Path(re.search(r"^cordwood_SOURCE_DIR:STATIC=(.*)", cache, re.MULTILINE | re.IGNORECASE)[1])
@@ -104,7 +111,7 @@ def main():
         if not os.environ.get("CORDWOOD_LONG"):
             print(f"{patch.stem}: applies")
             continue
-        seeds = DISK_SEEDS if source.parent.name in REPAIR_FOLDERS else SEEDS
+        seeds = seeds_for(patch, source)
         with tempfile.TemporaryDirectory() as directory:
             scratch = Path(directory)
             found = find_violation(link_mutant(build, compile_mutant(build, source, text, scratch), scratch), seeds)

@@ -3,6 +3,7 @@
 
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/offset_fetch.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "workload.h"
 
 namespace cordwood::broker::simulation::randomized {
@@ -20,8 +21,9 @@ class Consumer final : public Actor {
     const NodeId node = world_.one_in(3) ? world_.any_broker() : leader(partition_);
     if (isolation_ == Isolation::read_committed && !is_finishing_ && world_.one_in(4)) {
       const Offset start = std::min(position_, world_.history.requested_log_start(partition_));
-      position_ = {world_.between(start.value, position_.value)};
+      position_ = world_.is_tiered && world_.one_in(3) ? start : Offset{world_.between(start.value, position_.value)};
     }
+    was_sent_to_leader_ = world_.is_tiered && leads(node);
     protocol::FetchRequest request = fetch_request(partition_, position_, isolation_);
     request.min_bytes = 1;
     request.max_wait_ms = is_finishing_ ? 0 : 400;
@@ -37,8 +39,11 @@ class Consumer final : public Actor {
     const ErrorCode error =
         response == nullptr ? ErrorCode::NETWORK_EXCEPTION : response->responses.at(0).partitions.at(0).error_code;
     if (error == ErrorCode::OFFSET_OUT_OF_RANGE) {
+      check_out_of_range(node);
       // The records have been deleted, or the replica lags.
       position_ = std::max(position_, world_.history.requested_log_start(partition_));
+    } else if (error == ErrorCode::UNKNOWN_SERVER_ERROR && world_.is_tiered) {
+      ++world_.coverage["failed remote reads"];
     } else if (error != ErrorCode::NONE) {
       expect_retriable(error, "Fetch");
     }
@@ -49,12 +54,30 @@ class Consumer final : public Actor {
     if (position_ > from && node != world_.cluster.image()->partition(partition_)->leader) {
       ++world_.coverage["reads from followers"];
     }
+    const std::shared_ptr<Partition> replica = world_.is_tiered ? world_.replica(node, partition_) : nullptr;
+    if (position_ > from && replica != nullptr && replica->log()->tiering().is_only_remote(from)) {
+      ++world_.coverage[isolation_ == Isolation::read_committed ? "committed remote reads" : "remote reads"];
+    }
     if (is_finishing_ && position_ < world_.history.committed_end(partition_)) return retry(error, [this] { start(); });
     pause_or_stop(500, [this] { start(); });
   }
 
+  bool leads(NodeId node) {
+    const std::shared_ptr<Partition> replica = world_.replica(node, partition_);
+    return replica != nullptr && replica->leadership().is_leader && !world_.is_stale(node, partition_);
+  }
+
+  // A real consumer would reset its position, and skip the records in remote storage.
+  void check_out_of_range(NodeId node) {
+    if (!was_sent_to_leader_ || !leads(node) || position_ < world_.history.requested_log_start(partition_)) return;
+    world_.history.violated(Invariant::acknowledged_is_kept,
+                            fmt::format("broker {} leads {}, and says that offset {} is out of range", node,
+                                        partition_.to_string(), position_));
+  }
+
   TopicPartition partition_;
   Isolation isolation_;
+  bool was_sent_to_leader_ = false;  // only in tiered runs
   Offset position_;
 };
 

@@ -11,6 +11,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/health/log_integrity.h"
 #include "storage/health/replica_health.h"
+#include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::offline {
 
@@ -82,7 +83,8 @@ bool DiskFaults::is_damaged(NodeId node, const TopicPartition& partition) {
   // records.
   const Offset deleted_below =
       std::min(log.integrity().health().sparse_below, world_.history.requested_start(partition));
-  const Offset start = std::max(log.log_start_offset(), deleted_below);
+  const Offset uploaded_below = std::min(log.tiering().local_start_offset(), world_.uploaded_end[partition]);
+  const Offset start = std::max({log.log_start_offset(), deleted_below, uploaded_below});
   if (!log.integrity().health().is_intact() ||
       !files.is_sound(start, log.log_end_offset(), world_.is_compacted(partition))) {
     return true;
@@ -500,7 +502,7 @@ void DiskFaults::read_all_logs() {
     const std::shared_ptr<Partition> replica = world_.replica(node, partition);
     if (replica == nullptr) continue;
     const storage::PartitionLog& log = *replica->log();
-    std::vector<Offset> starts = {log.log_start_offset()};
+    std::vector<Offset> starts = {log.tiering().local_start_offset()};
     const ReplicaFiles files = target_on(node, partition).files;
     for (const StoredSegment& segment : files.segments) {
       if (segment.base_offset > starts.front()) starts.push_back(segment.base_offset);

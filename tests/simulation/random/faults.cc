@@ -9,6 +9,7 @@
 #include "protocol/messages/alter_partition_reassignments.h"
 #include "protocol/messages/delete_records.h"
 #include "protocol/messages/elect_leaders.h"
+#include "remote_log/stores/faulty_store.h"
 
 namespace cordwood::broker::simulation::randomized {
 
@@ -58,6 +59,15 @@ FaultInjector::FaultInjector(World& world, DiskFaults& disks)
     choose_some(of_disks);
     has_one_bad_disk_ = world_.one_in(5);
   }
+  if (world_.is_tiered) {
+    const Kind of_tiering[] = {
+        {"periods of store errors", 6, &FaultInjector::fail_store_calls, true},
+        {"store outages", 3, &FaultInjector::cut_off_store, true},
+        {"stalled store calls", 5, &FaultInjector::stall_store_calls, true},
+        {"wiped disks", 4, &FaultInjector::wipe_broker},
+    };
+    choose_some(of_tiering);
+  }
   for (const NodeId node : cluster_.brokers()) outages_[node] = {};
   if (!cluster_.is_single_node()) outages_[kController] = {};
 }
@@ -80,6 +90,7 @@ void FaultInjector::start() {
 }
 
 void FaultInjector::inject_next() {
+  is_injection_scheduled_ = !is_healed_;
   if (is_healed_) return;
   constexpr int kAttempts = 5;
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
@@ -91,11 +102,18 @@ void FaultInjector::inject_next() {
   world_.after(world_.one_in(4) ? world_.between(0, 20) : world_.between(100, 600), [this] { inject_next(); });
 }
 
+void FaultInjector::resume() {
+  is_healed_ = false;
+  cluster_.journal().note("resume the faults");
+  if (!is_injection_scheduled_) inject_next();
+}
+
 void FaultInjector::heal() {
   is_healed_ = true;
   cluster_.journal().note("heal everything");
   cluster_.links().heal();
   disks_.free_all_space();
+  if (world_.is_tiered) cluster_.remote_store().heal();
   loses_responses_until_ = {0};
   for (const auto& [node, outage] : outages_) {
     cluster_.machine(node).thaw();
@@ -379,6 +397,42 @@ bool FaultInjector::delete_records() {
   protocol::DeleteRecordsRequest request{.timeout_ms = 500};
   request.topics.push_back({partition.topic, {{partition.partition.value, offset.value}}});
   administer<protocol::DeleteRecordsResponse>(*leader, request);
+  return true;
+}
+
+// --- the remote store ---
+
+bool FaultInjector::fail_store_calls() {
+  remote_log::FaultRates rates;
+  for (int* rate : {&rates.error_before, &rates.error_after, &rates.missing, &rates.truncated, &rates.corrupt}) {
+    if (world_.one_in(2)) *rate = static_cast<int>(world_.between(20, 180));
+  }
+  const std::int64_t duration = duration_ms();
+  cluster_.journal().note(fmt::format("fail calls to the store for {} ms; of 1000, {} before and {} after the effect, and "
+                                      "{}/{}/{} reads are missing/truncated/corrupt",
+                                      duration, rates.error_before, rates.error_after, rates.missing, rates.truncated,
+                                      rates.corrupt));
+  cluster_.remote_store().set_rates(rates);
+  world_.after(duration, [this] { cluster_.remote_store().set_rates({}); });
+  return true;
+}
+
+bool FaultInjector::cut_off_store() {
+  const std::int64_t duration = duration_ms();
+  cluster_.journal().note(fmt::format("cut the store off for {} ms", duration));
+  cluster_.remote_store().set_unreachable(true);
+  world_.after(duration, [this] { cluster_.remote_store().set_unreachable(false); });
+  return true;
+}
+
+// The broker may lose its leaderships between two steps of an upload or a deletion.
+bool FaultInjector::stall_store_calls() {
+  Machine& machine = cluster_.machine(victim());
+  const DurationMs duration{duration_ms()};
+  const std::int64_t delay = world_.between(0, 100);
+  cluster_.journal().note(
+      fmt::format("in {} ms, stall the calls of {} to the store for {} ms", delay, machine.name(), duration));
+  world_.after(delay, [&machine, duration] { machine.stall(Thread::remote, duration); });
   return true;
 }
 

@@ -27,6 +27,8 @@ class FaultInjector {
   void start();
   // Injects nothing more, and ends the faults that last.
   void heal();
+  // Injects faults again after heal().
+  void resume();
   // Call this every few dozen milliseconds.
   void supervise();
 
@@ -91,6 +93,10 @@ class FaultInjector {
   bool elect_preferred_leaders();
   bool delete_records();
 
+  bool fail_store_calls();
+  bool cut_off_store();
+  bool stall_store_calls();
+
   // The kinds that use DiskFaults.
   NodeId disk_victim();
   bool may_lose_data(NodeId node) const;
@@ -120,6 +126,7 @@ class FaultInjector {
   std::optional<NodeId> absent_;
   DurationMs loses_responses_until_;
   bool is_healed_ = false;
+  bool is_injection_scheduled_ = false;
 };
 
 }  // namespace cordwood::broker::simulation::randomized

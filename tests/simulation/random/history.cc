@@ -146,6 +146,18 @@ void History::deletion_requested(const TopicPartition& partition, Offset end) {
   start = std::max(start, end);
 }
 
+void History::retention_may_delete(const TopicPartition& partition, TimestampMs time) {
+  PartitionHistory& history = partitions_[partition];
+  auto batch = history.ledger.upper_bound(history.requested_start);
+  if (batch != history.ledger.begin()) --batch;
+  for (; batch != history.ledger.end() && batch->first < history.gapless_end; ++batch) {
+    const record::BatchHeader header = record::BatchView(batch->second).header();
+    if (header.next_offset() <= history.requested_start) continue;
+    if (header.max_timestamp >= time) return;
+    history.requested_start = header.next_offset();
+  }
+}
+
 std::string History::describe(WriteId id) const {
   const Write& write = writes_.at(id);
   return fmt::format("write {} of {} to {}", id, write.producer, write.partition.to_string());

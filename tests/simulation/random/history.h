@@ -84,6 +84,8 @@ class History {
   // producer keeps its last acknowledged batch, without which no broker could recognize a retry.
   Offset deletable_end(const TopicPartition& partition);
   void deletion_requested(const TopicPartition& partition, Offset end);
+  // Counts the leading batches whose timestamps are before `time` as requested for deletion.
+  void retention_may_delete(const TopicPartition& partition, TimestampMs time);
   Offset requested_start(const TopicPartition& partition) { return partitions_[partition].requested_start; }
   Offset requested_log_start(const TopicPartition& partition) { return partitions_[partition].requested_start; }
 

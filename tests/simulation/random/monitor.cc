@@ -12,6 +12,7 @@
 #include "record/batch.h"
 #include "record/record.h"
 #include "storage/health/log_integrity.h"
+#include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::broker::simulation::randomized {
 
@@ -97,7 +98,7 @@ void Monitor::compare_replicas(bool is_cleaner_on) {
       }
       // Log starts may differ, so the shorter log must be the end of the longer.
       ByteVector bytes = read_whole_log(log);
-      if (is_data) history.observed(partition, node, log.log_start_offset(), bytes);
+      if (is_data) history.observed(partition, node, log.tiering().local_start_offset(), bytes);
       if (bytes.size() > longest.size()) bytes.swap(longest);
       const bool may_start_later = is_data || node == nodes.front();
       if (!std::ranges::equal(bytes, BytesView(longest).last(may_start_later ? bytes.size() : longest.size()))) {
@@ -138,7 +139,7 @@ void Monitor::check_table() {
 std::string Monitor::describe_replicas() {
   std::string text;
   for (const TopicPartition& partition : world_.partitions) {
-    text += partition.to_string() + ", as start/last stable/high watermark/end:";
+    text += partition.to_string() + ", as start/local start/last stable/high watermark/end:";
     for (const NodeId node : world_.cluster.brokers()) {
       const Machine& machine = world_.cluster.machine(node);
       if (machine.broker() == nullptr || !machine.has_become_ready()) continue;
@@ -152,8 +153,8 @@ std::string Monitor::describe_replicas() {
       const std::shared_ptr<Partition> replica = world_.replica(node, partition);
       if (replica == nullptr) continue;
       const storage::PartitionLog& log = *replica->log();
-      text += fmt::format(" broker{} {}/{}/{}/{}", node, log.log_start_offset(), log.last_stable_offset(),
-                          log.high_watermark(), log.log_end_offset());
+      text += fmt::format(" broker{} {}/{}/{}/{}/{}", node, log.log_start_offset(), log.tiering().local_start_offset(),
+                          log.last_stable_offset(), log.high_watermark(), log.log_end_offset());
     }
     text += "\n";
   }

@@ -12,7 +12,10 @@
 #include "only_copy.h"
 #include "operator_command.h"
 #include "protocol/messages/find_coordinator.h"
+#include "protocol/messages/incremental_alter_configs.h"
 #include "protocol/messages/offset_fetch.h"
+#include "remote_log/stores/faulty_store.h"
+#include "remote_monitor.h"
 #include "storage/health/log_integrity.h"
 #include "workload.h"
 
@@ -24,11 +27,16 @@ constexpr DurationMs kShortDiskFaultPeriod{6'000};
 constexpr DurationMs kLongFaultPeriod{12'000};
 // Many times the longest timeout in the settings.
 constexpr DurationMs kRecoveryTimeout{30'000};
+constexpr DurationMs kMinRemoteRetention{2'000};
 constexpr DurationMs kInspectionInterval{25};
 constexpr std::size_t kMaxReportedEvents = 120;
 
+bool is_tiered(std::uint64_t seed) {
+  return seed >= kFirstTieredSeed;
+}
+
 bool has_disk_faults(std::uint64_t seed) {
-  return seed >= kFirstDiskSeed;
+  return is_tiered(seed) ? seed / 5 % 3 == 1 : seed >= kFirstDiskSeed;
 }
 
 bool is_long_run(std::uint64_t seed) {
@@ -36,7 +44,7 @@ bool is_long_run(std::uint64_t seed) {
 }
 
 bool is_single_node(std::uint64_t seed) {
-  return seed >= kFirstSingleNodeSeed;
+  return is_tiered(seed) ? seed % 5 == 4 : seed >= kFirstSingleNodeSeed;
 }
 
 bool flushes_every_write(std::uint64_t seed) {
@@ -84,6 +92,13 @@ Settings settings_for(std::uint64_t seed) {
   if (random.below(3) == 0) settings.emplace_back("replica.fetch.max.bytes", "600");
   if (random.below(3) == 0) settings.emplace_back("num.replica.fetchers", "2");
   if (random.below(3) == 0) settings.emplace_back("metadata.log.max.record.bytes.between.snapshots", "1500");
+  if (!is_tiered(seed)) return settings;
+  settings.insert(settings.end(), {{"remote.log.manager.task.interval.ms", random.below(2) == 0 ? "100" : "400"},
+                                   {"remote.log.manager.task.retry.backoff.ms", "50"},
+                                   {"remote.log.manager.task.retry.backoff.max.ms", "500"},
+                                   {"remote.fetch.max.wait.ms", "200"},
+                                   {"log.retention.check.interval.ms", random.below(2) == 0 ? "150" : "700"}});
+  if (random.below(3) == 0) settings.emplace_back("follower.fetch.last.tiered.offset.enable", "true");
   return settings;
 }
 
@@ -91,7 +106,8 @@ ClusterOptions options_for(std::uint64_t seed) {
   return {.seed = seed,
           .brokers = is_single_node(seed) ? 1 : 3,
           .settings = settings_for(seed),
-          .is_single_node = is_single_node(seed)};
+          .is_single_node = is_single_node(seed),
+          .has_remote_storage = is_tiered(seed)};
 }
 
 class Run {
@@ -106,9 +122,11 @@ class Run {
       world_.history.violated(Invariant::errors_are_expected, formed.error().message());
     } else {
       monitor_.emplace(world_);
+      if (world_.is_tiered) remote_monitor_.emplace(world_);
       apply_load_and_faults();
       if (recover()) check_history();
-      if (cluster_->is_single_node() && !world_.history.violation()) damage_the_only_copy(world_, disks_, client_);
+      const bool has_one_copy = cluster_->is_single_node() && !world_.is_tiered;
+      if (has_one_copy && !world_.history.violation()) damage_the_only_copy(world_, disks_, client_);
     }
     read_log_lines();
     const std::optional<Violation>& violation = world_.history.violation();
@@ -118,12 +136,12 @@ class Run {
  private:
   Result<void> form_cluster() {
     TRY(cluster_->start_all());
-    TopicConfigs configs = {{"internal.segment.bytes", std::to_string(world_.between(800, 6'000))}};
+    TopicConfigs configs = {{"internal.segment.bytes", std::to_string(world_.between(800, world_.is_tiered ? 2'500 : 6'000))}};
     if (world_.one_in(8) && !world_.flushes_every_write)
       configs["flush.messages"] = std::to_string(world_.between(1, 5));
     const bool is_alone = cluster_->is_single_node();
     TRY(client_.create_topic(world_.data[0].topic, is_alone ? Assignment{{1}, {1}} : Assignment{{1, 2, 3}, {2, 3, 1}},
-                             configs));
+                             world_.is_tiered ? with_tiering(configs) : configs));
     if (world_.has_disk_faults) {
       configs["cleanup.policy"] = "compact";
       TRY(client_.create_topic(world_.table.topic, is_alone ? Assignment{{1}} : Assignment{{3, 1, 2}}, configs));
@@ -134,11 +152,20 @@ class Run {
       TRY(client_.call<protocol::FindCoordinatorResponse>(NodeId{1}, request, 3));
     }
     const auto has_all_replicas = [this](NodeId node) {
-      return world_.replica(node, world_.offsets) != nullptr && world_.replica(node, world_.transactions) != nullptr;
+      return world_.replica(node, world_.offsets) != nullptr && world_.replica(node, world_.transactions) != nullptr &&
+             (!world_.is_tiered || world_.replica(node, world_.remote_metadata) != nullptr);
     };
     const auto is_formed = [&] { return std::ranges::all_of(cluster_->brokers(), has_all_replicas); };
     if (cluster_->scheduler().run_until(is_formed, kRecoveryTimeout)) return {};
     return Error{Errc::io, "the internal topics were not created"};
+  }
+
+  // The time limit also rolls the active segment, so that a log may have no local record at all.
+  TopicConfigs with_tiering(TopicConfigs configs) {
+    configs["remote.storage.enable"] = "true";
+    configs["local.retention.ms"] = std::to_string(world_.between(100, kMinRemoteRetention.value));
+    if (world_.one_in(2)) configs["local.retention.bytes"] = std::to_string(world_.between(1, 3'000));
+    return configs;
   }
 
   void apply_load_and_faults() {
@@ -158,7 +185,38 @@ class Run {
     for (const auto& actor : readers_) actor->start();
     plant(world_, bug_);
     faults_.start();
-    run_for(is_long ? kLongFaultPeriod : world_.has_disk_faults ? kShortDiskFaultPeriod : kShortFaultPeriod);
+    const bool needs_segments = world_.has_disk_faults || world_.is_tiered;
+    run_for(is_long ? kLongFaultPeriod : needs_segments ? kShortDiskFaultPeriod : kShortFaultPeriod);
+  }
+
+  // Retention does not spare the last batch of a producer, so it begins when the idempotent ones have finished.
+  bool apply_retention_and_faults() {
+    if (!world_.is_tiered || world_.one_in(2)) return true;
+    const DurationMs retention{world_.between(kMinRemoteRetention.value, cluster_->scheduler().elapsed().value)};
+    cluster_->journal().note(fmt::format("set retention.ms to {}", retention));
+    remote_monitor_->allow_retention(retention);
+    const protocol::IncrementalAlterConfigsRequest request{
+        .resources = {{static_cast<std::int8_t>(metadata::ResourceType::topic),
+                       world_.data[0].topic,
+                       {{"retention.ms", 0, std::to_string(retention.value)}}}}};
+    const auto is_set = [&] {
+      const auto reply = client_.call<protocol::IncrementalAlterConfigsResponse>(NodeId{1}, request, 1);
+      return reply && reply->message.responses.at(0).error_code == ErrorCode::NONE;
+    };
+    if (!expect(is_set, "retention.ms cannot be changed")) return false;
+    ++world_.coverage["periods of remote retention"];
+    writers_.push_back(careless_producer(world_));
+    writers_.back()->start();
+    faults_.resume();
+    run_for(kShortFaultPeriod);
+    faults_.heal();
+    return expect([this] { return !faults_.has_outage(); }, "a node does not stop") && finish(writers_) && settle() &&
+           repair_hidden_damage();
+  }
+
+  bool finish_uploads() {
+    return !world_.is_tiered || expect([this] { return remote_monitor_->is_settled(); },
+                                       "a closed segment is not uploaded, or a deleted one stays in the store");
   }
 
   void run_for(DurationMs duration) {
@@ -176,6 +234,7 @@ class Run {
       if (condition()) return true;
       cluster_->scheduler().run_for(kInspectionInterval);
       monitor_->inspect();
+      if (remote_monitor_) remote_monitor_->inspect();
       faults_.supervise();
     }
     return false;
@@ -185,8 +244,8 @@ class Run {
     if (world_.history.violation()) return false;
     faults_.heal();
     if (world_.has_disk_faults && !end_disk_faults()) return false;
-    return finish(writers_) && settle() && repair_hidden_damage() && finish(readers_) && read_group_offsets() &&
-           settle();
+    return finish(writers_) && settle() && repair_hidden_damage() && apply_retention_and_faults() &&
+           finish(readers_) && read_group_offsets() && finish_uploads() && settle();
   }
 
   bool expect(const std::function<bool()>& condition, const std::string& otherwise) {
@@ -288,6 +347,7 @@ class Run {
     if (!are_all_readable()) return;
     monitor_->compare_replicas(runs_cleaner(seed_));
     if (world_.has_disk_faults) monitor_->check_table();
+    if (remote_monitor_) remote_monitor_->compare_producers();
     const History::Totals totals = world_.history.check(group_offsets_);
     world_.coverage["acknowledged batches"] = totals.acknowledged;
     world_.coverage["committed transactions"] = totals.committed_transactions;
@@ -305,14 +365,20 @@ class Run {
       if (entry.text.contains(": copied offsets")) ++world_.coverage["copied ranges"];
       if (entry.text.contains(": copied the whole log")) ++world_.coverage["copied logs"];
       if (entry.text.contains(" before: ")) ++world_.coverage["crashes at a disk write"];
+      if (entry.text.contains("stay in remote storage")) ++world_.coverage["remote starts"];
+      if (entry.text.contains(": copied offsets") && entry.text.contains("remote storage")) {
+        ++world_.coverage["ranges copied from the store"];
+      }
     }
+    if (world_.is_tiered) world_.coverage["store faults"] = cluster_->remote_store().injected_faults();
   }
 
   std::string report(const Violation& violation) {
     std::vector<std::string> events;
     for (const Journal::Entry& entry : cluster_->journal().entries()) {
       const bool is_event = !entry.severity || entry.severity == Severity::error || entry.text.contains("truncated") ||
-                            entry.text.contains("until it is repaired") || entry.text.contains(": copied ");
+                            entry.text.contains("until it is repaired") || entry.text.contains(": copied ") ||
+                            entry.text.contains("restarted the log");
       if (is_event) events.push_back(entry.to_string());
     }
     std::string text = fmt::format("Seed {} violates \"{}\" at {} ms: {}\n", seed_, to_string(violation.invariant),
@@ -321,6 +387,7 @@ class Run {
       text += events[i] + "\n";
     }
     if (monitor_) text += monitor_->describe_replicas();
+    if (remote_monitor_) text += remote_monitor_->describe_segments();
     for (const NodeId node : cluster_->brokers()) text += disks_.describe_damage(node);
     return text + fmt::format(
                       "Repeat it with all logs: CORDWOOD_SIMULATION_SEEDS={} CORDWOOD_SIMULATION_LOG=1 simulation_test "
@@ -331,11 +398,12 @@ class Run {
   std::uint64_t seed_;
   PlantedBug bug_;
   std::unique_ptr<SimulatedCluster> cluster_;
-  World world_{*cluster_, has_disk_faults(seed_), flushes_every_write(seed_)};
+  World world_{*cluster_, has_disk_faults(seed_), flushes_every_write(seed_), is_tiered(seed_)};
   SimulatedClient client_{*cluster_, "checker", {2'000}};
   DiskFaults disks_{world_};
   FaultInjector faults_{world_, disks_};
   std::optional<Monitor> monitor_;
+  std::optional<RemoteMonitor> remote_monitor_;
   std::vector<std::unique_ptr<Actor>> writers_;
   std::vector<std::unique_ptr<Actor>> readers_;
   std::map<std::string, std::int64_t> group_offsets_;

@@ -16,6 +16,8 @@ inline constexpr std::uint64_t kFirstLongSeed = 1'000;
 inline constexpr std::uint64_t kFirstDiskSeed = 100'000;
 // The same for a single node.
 inline constexpr std::uint64_t kFirstSingleNodeSeed = 200'000;
+// Seeds from this one on have a tiered topic. Some of them have a single node, and some damage disks.
+inline constexpr std::uint64_t kFirstTieredSeed = 300'000;
 
 struct RunResult {
   std::optional<Violation> violation;

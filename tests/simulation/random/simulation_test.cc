@@ -18,6 +18,8 @@ constexpr std::uint64_t kLongSeedsPerPart = 2'500;
 constexpr std::uint64_t kShortDiskSeedsPerPart = 10;
 constexpr std::uint64_t kLongDiskSeedsPerPart = 1'250;
 constexpr std::uint64_t kLongSingleNodeSeedsPerPart = 250;
+constexpr std::uint64_t kShortTieredSeedsPerPart = 8;
+constexpr std::uint64_t kLongTieredSeedsPerPart = 500;
 constexpr int kMaxReportedFailures = 5;
 
 // Runs the seeds from `first` to `last` inclusive.
@@ -109,6 +111,29 @@ TEST_P(RandomDiskFaults, CostASingleNodeOnlyWhatTheyDestroy) {
 
 INSTANTIATE_TEST_SUITE_P(Part, RandomDiskFaults, testing::Range<std::uint64_t>(0, kParts));
 
+class RandomTieringFaults : public testing::TestWithParam<std::uint64_t> {};
+
+TEST_P(RandomTieringFaults, KeepEveryRecordInSomeTier) {
+  Coverage coverage;
+  const std::uint64_t first = kFirstTieredSeed + GetParam() * kShortTieredSeedsPerPart;
+  run_seeds(first, first + kShortTieredSeedsPerPart - 1, coverage);
+  for (const char* event : {"uploads", "inspections of a tiered replica", "committed remote reads", "remote starts",
+                            "deleted remote segments", "store faults", "elections", "aborted transactions"}) {
+    EXPECT_GT(coverage[event], 0) << event;
+  }
+  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
+  const std::uint64_t first_long = kFirstTieredSeed + kFirstLongSeed + GetParam() * kLongTieredSeedsPerPart;
+  run_seeds(first_long, first_long + kLongTieredSeedsPerPart - 1, coverage);
+  for (const char* event : {"remote reads", "failed remote reads", "deleted attempts", "periods of remote retention",
+                            "periods of store errors", "store outages", "stalled store calls", "kills", "power cuts",
+                            "wiped disks", "removed replicas", "record deletions", "missing segments", "copied ranges",
+                            "ranges copied from the store"}) {
+    EXPECT_GT(coverage[event], 0) << event;
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Part, RandomTieringFaults, testing::Range<std::uint64_t>(0, kParts));
+
 TEST(Simulation, ChosenSeeds) {
   const char* chosen = std::getenv("CORDWOOD_SIMULATION_SEEDS");
   if (chosen == nullptr) GTEST_SKIP() << "set CORDWOOD_SIMULATION_SEEDS to a seed, or to a range such as 1000-1999";
@@ -123,6 +148,7 @@ TEST(Simulation, TheSameSeedGivesTheSameHistory) {
   EXPECT_EQ(run_seed(3).digest, first);
   EXPECT_EQ(run_seed(kFirstDiskSeed + 1).digest, run_seed(kFirstDiskSeed + 1).digest);
   EXPECT_EQ(run_seed(kFirstSingleNodeSeed).digest, run_seed(kFirstSingleNodeSeed).digest);
+  EXPECT_EQ(run_seed(kFirstTieredSeed).digest, run_seed(kFirstTieredSeed).digest);
 }
 
 // The first violation among the seeds that RandomFaults passes without the bug.

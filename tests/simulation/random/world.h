@@ -22,19 +22,28 @@ struct World {
   SimulatedCluster& cluster;
   const bool has_disk_faults = false;
   const bool flushes_every_write = false;
+  const bool is_tiered = false;  // the topic of `data` is
   History history;
   Coverage coverage;
   const std::vector<TopicPartition> data = {{"events", PartitionId{0}}, {"events", PartitionId{1}}};
   const TopicPartition offsets{std::string(metadata::kConsumerOffsets), PartitionId{0}};
   const TopicPartition transactions{std::string(metadata::kTransactionState), PartitionId{0}};
   const TopicPartition table{"table", PartitionId{0}};  // compacted; only in runs with disk faults
-  const std::vector<TopicPartition> partitions = has_disk_faults
-                                                     ? std::vector{data[0], data[1], offsets, transactions, table}
-                                                     : std::vector{data[0], data[1], offsets, transactions};
+  const TopicPartition remote_metadata{kRemoteLogMetadataTopic, PartitionId{0}};  // only in tiered runs
+  const std::vector<TopicPartition> partitions = list_partitions();
+  std::map<TopicPartition, Offset> uploaded_end;  // the offsets below it are deleted, or in finished remote segments
   std::map<std::string, std::string> table_contents;  // after all writes that have been sent
   std::map<NodeId, std::int64_t> disk_faults;         // how often a broker's records have been damaged
 
-  bool is_compacted(const TopicPartition& partition) const { return partition.topic != data[0].topic; }
+  std::vector<TopicPartition> list_partitions() const {
+    std::vector<TopicPartition> all{data[0], data[1], offsets, transactions};
+    if (has_disk_faults) all.push_back(table);
+    if (is_tiered) all.push_back(remote_metadata);
+    return all;
+  }
+  bool is_compacted(const TopicPartition& partition) const {
+    return partition.topic != data[0].topic && partition != remote_metadata;
+  }
 
   // Both bounds are inclusive.
   std::int64_t between(std::int64_t low, std::int64_t high) {

@@ -52,7 +52,7 @@ class TieredReplicas final : public RemoteTier {
 
  private:
   struct Parts;
-  std::shared_ptr<Parts> parts_;
+  const std::unique_ptr<Parts> parts_;
 };
 
 }  // namespace cordwood::broker::tiering

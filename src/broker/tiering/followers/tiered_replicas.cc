@@ -1,0 +1,106 @@
+#include "broker/tiering/followers/tiered_replicas.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cstddef>
+#include <optional>
+#include <stop_token>
+#include <utility>
+
+#include "base/io_pool.h"
+#include "broker/tiering/followers/local_log_check.h"
+#include "broker/tiering/followers/stored_partition.h"
+
+namespace cordwood::broker::tiering {
+
+struct TieredReplicas::Parts {
+  Parts(const Dependencies& dependencies, const RemoteTier& tier)
+      : deps(dependencies),
+        check(deps.logs, tier, [this](const remote_log::TopicIdPartition& partition) { return open(partition); },
+              deps.env.logger),
+        pool(deps.runner != nullptr
+                 ? std::make_unique<IoPool>(deps.env.timers, *deps.runner)
+                 : std::make_unique<IoPool>(deps.env.timers, static_cast<std::size_t>(std::max(
+                                                                 deps.env.config.remote_log.manager_follower_thread_pool_size, 1)))) {}
+
+  std::unique_ptr<RemotePartition> open(const remote_log::TopicIdPartition& partition) const {
+    const auto access = [&catalogs = deps.catalogs, partition](const CatalogSource::Query& query) {
+      return catalogs.query(partition, query) == CatalogState::ready;
+    };
+    return std::make_unique<StoredPartition>(access, deps.store, deps.reader, stop.get_token());
+  }
+
+  Result<void> query(const remote_log::TopicIdPartition& partition, const CatalogSource::Query& lookup) const {
+    if (!stop.stop_requested() && deps.catalogs.query(partition, lookup) == CatalogState::ready) return {};
+    return catalog_is_not_ready();
+  }
+
+  // A pool that has stopped drops the function, so it may refer to this object.
+  void check_later() {
+    const DurationMs interval = std::max(deps.env.config.remote_log.manager_task_interval_ms, DurationMs{1});
+    pool->schedule(deps.env.clock.monotonic() + to_ns(interval), [this] {
+      if (stop.stop_requested()) return;
+      check.run();
+      check_later();
+    });
+  }
+
+  const Dependencies deps;
+  std::stop_source stop;
+  std::atomic<bool> starts_at_last_tiered_offset = false;
+  LocalLogCheck check;
+  const std::unique_ptr<IoPool> pool;
+};
+
+TieredReplicas::TieredReplicas(const Dependencies& dependencies) : parts_(std::make_unique<Parts>(dependencies, *this)) {
+  configure(dependencies.env.config.remote_log);
+  parts_->check_later();
+}
+
+TieredReplicas::~TieredReplicas() {
+  stop();
+}
+
+void TieredReplicas::configure(const RemoteLogConfig& settings) {
+  parts_->starts_at_last_tiered_offset = settings.follower_fetch_last_tiered_offset_enable;
+}
+
+void TieredReplicas::stop() {
+  parts_->stop.request_stop();
+  parts_->pool->stop();
+}
+
+// Each task has a lane of its own, so a slow object delays no other task while a thread is free.
+void TieredReplicas::post(const remote_log::TopicIdPartition& partition, std::function<void(RemotePartition&)> task) {
+  const auto shared = std::make_shared<std::function<void(RemotePartition&)>>(std::move(task));
+  parts_->pool->post(shared.get(), [&parts = *parts_, partition, shared] {
+    if (!parts.stop.stop_requested()) (*shared)(*parts.open(partition));
+  });
+}
+
+Result<Offset> TieredReplicas::copied_end(const remote_log::TopicIdPartition& partition,
+                                          const remote_log::LogHistory& history, Offset from) const {
+  if (from >= history.log_end()) return history.log_end();
+  std::optional<Offset> missing;
+  TRY(parts_->query(partition, [&](const remote_log::PartitionCatalog& catalog) {
+    missing = catalog.first_missing(history, from, history.log_end());
+  }));
+  return missing.value_or(history.log_end());
+}
+
+Result<LeaderEpoch> TieredReplicas::epoch_at(const remote_log::TopicIdPartition& partition, Offset offset,
+                                             LeaderEpoch limit) const {
+  std::optional<LeaderEpoch> epoch;
+  TRY(parts_->query(
+      partition, [&](const remote_log::PartitionCatalog& catalog) { epoch = newest_epoch_at(catalog, offset, limit); }));
+  if (epoch) return *epoch;
+  return Error{Errc::out_of_range, fmt::format("no remote segment holds offset {}", offset)};
+}
+
+bool TieredReplicas::starts_at_last_tiered_offset() const {
+  return parts_->starts_at_last_tiered_offset;
+}
+
+}  // namespace cordwood::broker::tiering
