@@ -23,7 +23,8 @@ void print_journal_on_request(Journal& journal) {
 }
 
 Result<ByteVector> read_batches(const storage::PartitionLog& log, Offset from, storage::ReadLimit limit) {
-  const FileRange range = TRY(log.read({.from = from, .max_bytes = {1 * MiB}, .at_least_one_batch = true, .limit = limit})).range;
+  const FileRange range =
+      TRY(log.read({.from = from, .max_bytes = {1 * MiB}, .at_least_one_batch = true, .limit = limit})).range;
   if (range.size.value == 0) return ByteVector();
   return flatten_payload({.pieces = {range}});
 }

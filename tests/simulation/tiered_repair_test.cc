@@ -33,8 +33,9 @@ class TieredRepairTest : public TieredClusterTest {
   void delete_from_catalog(Offset offset) {
     const remote_log::TopicIdPartition partition{cluster_.image()->topic(orders_.topic)->id, orders_};
     std::optional<remote_log::RemoteSegment> segment;
-    cluster_.broker(1).remote_logs()->catalogs().query(
-        partition, [&](const remote_log::PartitionCatalog& catalog) { segment = catalog.find(LeaderEpoch{0}, offset); });
+    cluster_.broker(1).remote_logs()->catalogs().query(partition, [&](const remote_log::PartitionCatalog& catalog) {
+      segment = catalog.find(LeaderEpoch{0}, offset);
+    });
     ASSERT_TRUE(segment);
     for (const auto state : {remote_log::SegmentState::delete_started, remote_log::SegmentState::delete_finished}) {
       const ByteVector record = remote_log::encode_record(update_of(*segment, state, NodeId{1}, TimestampMs{0}));

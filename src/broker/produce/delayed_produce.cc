@@ -180,8 +180,8 @@ class DelayedProduce final : public DelayedOperation {
   const MonotonicNs deadline_;  // for the followers only
   Deadline deadline_state_ = Deadline::not_set;
   std::size_t remote_searches_ = 0;  // without a result; they do not count as running
-  std::size_t running_ = 0;       // flushes and searches without a result
-  Partition* watched_ = nullptr;  // the partition that has waiter_
+  std::size_t running_ = 0;          // flushes and searches without a result
+  Partition* watched_ = nullptr;     // the partition that has waiter_
   Partition::WaiterId waiter_ = 0;
 };
 

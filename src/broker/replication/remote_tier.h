@@ -31,8 +31,8 @@ class RemotePartition {
  public:
   virtual ~RemotePartition() = default;
 
-  // The state at `next_offset` of a log whose record before that offset has the leader epoch `last_epoch`. If no segment
-  // ends there, it reads the records since the end of an earlier one.
+  // The state at `next_offset` of a log whose record before that offset has the leader epoch `last_epoch`. If no
+  // segment ends there, it reads the records since the end of an earlier one.
   virtual Result<RemoteStart> start_at(Offset next_offset, LeaderEpoch last_epoch, Offset log_start) = 0;
   // Intact batches, from the first one that reaches `from`. Empty if compaction has left none in `history`.
   virtual Result<ByteVector> read(const remote_log::LogHistory& history, Offset from) = 0;

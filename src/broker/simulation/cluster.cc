@@ -31,7 +31,8 @@ Result<Config> node_config(const ClusterOptions& options, NodeId node, const std
     settings.emplace_back("cordwood.remote.storage", fmt::format("file://{}", kRemoteDirectory));
     settings.emplace_back("rlmm.config.remote.log.metadata.topic.num.partitions", "1");
     settings.emplace_back("rlmm.config.remote.log.metadata.topic.replication.factor", replicas);
-    settings.emplace_back("rlmm.config.remote.log.metadata.topic.min.isr", std::to_string(std::min(options.brokers, 2)));
+    settings.emplace_back("rlmm.config.remote.log.metadata.topic.min.isr",
+                          std::to_string(std::min(options.brokers, 2)));
   }
   if (options.is_single_node) {
     settings.emplace_back("listeners", "PLAINTEXT://broker1:9092,CONTROLLER://broker1:9093");

@@ -151,7 +151,8 @@ void Machine::shut_down() {
   const Result<void> closed = running.broker != nullptr ? running.broker->shut_down() : running.controller->shut_down();
   if (running.process.is_killed()) return;
   if (!closed) fail(closed.error());
-  for (SimulatedExecutor* executor : {&running.timers, &running.io, &running.background, &running.remote}) executor->stop();
+  for (SimulatedExecutor* executor : {&running.timers, &running.io, &running.background, &running.remote})
+    executor->stop();
   // The responses that the shutdown gave are ahead of this function in the loop's queue.
   running.event_loop.post([this, &running] {
     running.listener->disconnect_all();

@@ -90,6 +90,11 @@ Result<void> LoadGuard::suspect(Offset offset, std::string cause) {
   return Error{Errc::corrupt, std::move(cause)};
 }
 
+Result<void> LoadGuard::stale(std::string cause) {
+  TRY(save({.is_stale = true, .cause = cause}));
+  return Error{Errc::corrupt, std::move(cause)};
+}
+
 Result<void> LoadGuard::note_short(Offset committed_end, std::string cause) {
   return save({.is_short = true, .committed_end = committed_end, .cause = std::move(cause)});
 }

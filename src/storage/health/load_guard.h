@@ -76,6 +76,8 @@ class LoadGuard {
 
   // Always stops the load.
   Result<void> suspect(Offset offset, std::string cause);
+  // The same for a fault that only a copy of the whole log repairs.
+  Result<void> stale(std::string cause);
   // Adds a segment to check, and lets the load go on until the caller stops it.
   Result<void> note_suspect(Offset offset) { return save({.suspect_offsets = {offset}}); }
   // The log may have lost records at its end.

@@ -38,6 +38,7 @@ struct Hole {
   std::vector<BatchInfo> first_doubtful;  // at most two
   // Set if those batches fill the hole, and only their leader epochs are in doubt. It is the end of the last one.
   std::optional<Offset> whole_until;
+  bool precedes_segments = false;  // it ends at the first segment of the log
 
   ByteCount size() const { return end - start; }
 };

@@ -8,6 +8,7 @@
 
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
+#include "storage/index/txn_index_audit.h"
 #include "storage/segment/readable_batches.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_file_name.h"
@@ -28,6 +29,14 @@ Result<Offset> guarded_log_start(const OpenOptions& options, EpochEntry first_ep
       fmt::format("{} says that the log starts at offset {}, but {} says {}", kLogStartCheckpoint, checkpointed,
                   kLeaderEpochCheckpoint, first_epoch.start_offset)));
   return first_epoch.start_offset;
+}
+
+Result<void> guard_remote_producers(io::FileSystem& fs, const io::Path& directory, const OpenOptions& options,
+                                    std::optional<EpochEntry> first_epoch, Offset first_segment) {
+  const Offset start = std::max(options.log_start_checkpoint, first_epoch ? first_epoch->start_offset : Offset{0});
+  if (start >= first_segment || TRY(read_sound_snapshot(fs, directory, first_segment))) return {};
+  return options.guard->stale(
+      fmt::format("{} is missing or corrupt", segment_file_name(first_segment, kSnapshotSuffix)));
 }
 
 Result<void> guard_cut(const OpenOptions& options, const LoadedLog& log, const FoundCut& cut,

@@ -17,6 +17,11 @@ namespace cordwood::storage {
 // checkpoint has no checksum, and a number that is too high would delete records on every replica.
 Result<Offset> guarded_log_start(const OpenOptions& options, EpochEntry first_epoch, Offset first_segment);
 
+// The snapshot at the first segment of a tiered log stands for all remote records. A recovery without it would forget
+// their producers, and leave their aborted transactions out of the indexes.
+Result<void> guard_remote_producers(io::FileSystem& fs, const io::Path& directory, const OpenOptions& options,
+                                    std::optional<EpochEntry> first_epoch, Offset first_segment);
+
 // Lets only a torn tail be cut. It may have been a committed batch, so the replica is short then.
 Result<void> guard_cut(const OpenOptions& options, const LoadedLog& log, const FoundCut& cut,
                        std::span<const std::shared_ptr<Segment>> later);

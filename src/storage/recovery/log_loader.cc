@@ -137,6 +137,9 @@ class Loader {
       }
       TRY(options_.guard->check_files(found, options_.log_start_checkpoint,
                                       first ? std::optional(first->start_offset) : std::nullopt));
+      if (may_be_tiered_ && !inventory.logs.empty()) {
+        TRY(guard_remote_producers(fs_, directory_, options_, first, inventory.logs.begin()->first));
+      }
     }
     TRY(open_segments(log, inventory));
     if (!clean()) {

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "storage/directory_files.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/recovery/log_loader.h"
 #include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/readable_batches.h"
@@ -237,7 +238,7 @@ std::optional<Hole> HeldLog::missing_start() {
   const bool is_accepted =
       !config_.cleanup_compact && first_base <= state.sparse_below && !overlaps(state.given_up, from, first_base);
   if (is_accepted && lone_indexes(fs_, directory_, from, first_base).empty()) return std::nullopt;
-  return Hole{.segment = from, .from = from, .to = first_base};
+  return Hole{.segment = from, .from = from, .to = first_base, .precedes_segments = true};
 }
 
 Result<std::optional<Hole>> HeldLog::next_hole() {
@@ -283,12 +284,28 @@ Result<void> HeldLog::remove_indexes_without_segment() {
 Result<Offset> HeldLog::log_start() {
   const MutexLock lock(files_mu_);
   TRY(prepare());
+  return find_log_start();
+}
+
+Result<Offset> HeldLog::local_start() {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  const Offset start = find_log_start();
+  return has_remote_part() && !segments_->empty() ? std::max(start, *segments_->begin()) : start;
+}
+
+Offset HeldLog::find_log_start() {
+  if (has_remote_part()) return checkpoints().log_start;
   if (const std::optional<Hole> hole = missing_start()) return hole->from;
   return std::max(checkpoints().log_start, segments_->empty() ? Offset{0} : *segments_->begin());
 }
 
 bool HeldLog::is_tiered() {
   const MutexLock lock(files_mu_);
+  return has_remote_part();
+}
+
+bool HeldLog::has_remote_part() {
   return config_.remote_storage_enable ||
          (!config_.is_tiering_switched_off() && has_remote_epoch_file(fs_, directory_));
 }
@@ -303,7 +320,13 @@ Result<std::optional<LogTip>> HeldLog::find_last_batch() {
 
 Result<LogTip> HeldLog::find_tip() {
   const Offset last_base = segments_->empty() ? checkpoints().log_start : *segments_->rbegin();
-  const LogTip last = TRY(find_last_batch()).value_or(LogTip());
+  LogTip last = TRY(find_last_batch()).value_or(LogTip());
+  if (last.epoch < 0 && last_base > checkpoints().log_start && has_remote_part()) {
+    // The last batch is in remote storage.
+    const auto entries = read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint));
+    const std::vector<EpochEntry> remote = entries ? epochs_before(*entries, last_base) : std::vector<EpochEntry>();
+    if (!remote.empty()) last.epoch = remote.back().epoch.value;
+  }
   return LogTip{last.epoch, std::max(last.end, last_base)};
 }
 
@@ -403,6 +426,24 @@ Result<void> HeldLog::begin_replacement(Offset log_start) {
   staged_ =
       Staged{TRY(LogSplice::begin(fs_, directory_, log_start, config_.segment_bytes)), std::nullopt, true, log_start};
   return {};
+}
+
+Result<void> HeldLog::begin_replacement_after(const RemotePrefix& prefix) {
+  TRY(begin_replacement(prefix.next_offset));
+  TRY(stage_file(kLeaderEpochCheckpoint, prefix.leader_epochs));
+  TRY(stage_file(kRemoteEpochCheckpoint, prefix.leader_epochs));
+  return stage_producer_snapshot(prefix.next_offset, prefix.producer_snapshot);
+}
+
+Result<void> HeldLog::stage_producer_snapshot(Offset offset, BytesView snapshot) {
+  return stage_file(segment_file_name(offset, kSnapshotSuffix), snapshot);
+}
+
+Result<void> HeldLog::stage_file(const std::string& name, BytesView bytes) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  if (!staged_) return Error{Errc::not_found, fmt::format("a file of {} was removed during its repair", directory_)};
+  return staged_->splice.add_file(name, bytes);
 }
 
 Result<void> HeldLog::stage(std::span<const BatchToAppend> batches) {
@@ -550,6 +591,19 @@ Result<void> HeldLog::accept_epochs(const Hole& hole) {
   const Offset end = next(std::max(hole.whole_until.value_or(hole.from), *segments_->rbegin()));
   surveys_.clear();
   return update_health([&](ReplicaHealth& health) { health.unordered_below = std::max(health.unordered_below, end); });
+}
+
+Result<void> HeldLog::accept_missing_head() {
+  const MutexLock lock(files_mu_);
+  TRY(prepare_to_change());
+  if (segments_->empty()) return {};
+  const Offset first_base = *segments_->begin();
+  TRY(save_log_start_(checkpoints().log_start));
+  for (const io::Path& index : lone_indexes(fs_, directory_, Offset{0}, first_base)) TRY(fs_.remove_file(index));
+  return update_health([&](ReplicaHealth& health) {
+    std::erase_if(health.suspect_offsets, [&](Offset one) { return one < first_base; });
+    health.given_up = ranges_from(health.given_up, first_base);
+  });
 }
 
 void HeldLog::add_faults(const ReplicaHealth& faults) {

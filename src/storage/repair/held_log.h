@@ -26,6 +26,8 @@
 
 namespace cordwood::storage {
 
+struct RemotePrefix;
+
 // Where a log ends. Of two logs that are not known to have diverged, the one with the greater tip is the better one.
 struct LogTip {
   std::int32_t epoch = -1;  // of the last batch
@@ -75,8 +77,9 @@ class HeldLog {
 
   // Returns the next hole. Suspect offsets whose segments have none are removed from the health file.
   Result<std::optional<Hole>> next_hole();
-  // The first local offset. The log start of a tiered log is in checkpoints(), and may be lower.
   Result<Offset> log_start();
+  // In a tiered log, the offsets before this one are not on the disk. In any other it is the log start.
+  Result<Offset> local_start();
   // Whether the topic is tiered, or the log starts in remote storage all the same.
   bool is_tiered();
   Result<LogTip> tip();
@@ -99,6 +102,9 @@ class HeldLog {
   Result<void> begin_fill(const Hole& hole);
   Result<void> begin_extension();
   Result<void> begin_replacement(Offset log_start);
+  // A replacement of a tiered log, which continues after `prefix`.
+  Result<void> begin_replacement_after(const RemotePrefix& prefix);
+  Result<void> stage_producer_snapshot(Offset offset, BytesView snapshot);
   Result<void> stage(std::span<const BatchToAppend> batches);
   // Stages the batches that `repair --accept-loss` has put into `hole` from `from` to `to`, exclusive.
   Result<void> stage_substitutes(const Hole& hole, Offset from, Offset to);
@@ -115,6 +121,8 @@ class HeldLog {
   Result<void> cut(const Hole& hole);
   // Trusts the batches of a hole that has `whole_until`.
   Result<void> accept_epochs(const Hole& hole);
+  // Ends the suspicion of the offsets before the first segment of a tiered log.
+  Result<void> accept_missing_head();
 
   // They are saved with the next change.
   void add_faults(const ReplicaHealth& faults);
@@ -137,6 +145,9 @@ class HeldLog {
 
   Result<void> prepare() REQUIRES(files_mu_);
   Result<void> prepare_to_change() REQUIRES(files_mu_);
+  bool has_remote_part() REQUIRES(files_mu_);
+  Offset find_log_start() REQUIRES(files_mu_);
+  Result<void> stage_file(const std::string& name, BytesView bytes);
   Result<OpenSegment> open_segment(Offset base) REQUIRES(files_mu_);
   Result<const SegmentSurvey*> survey(Offset base) REQUIRES(files_mu_);
   Result<std::int32_t> first_epoch_from(Offset base) REQUIRES(files_mu_);

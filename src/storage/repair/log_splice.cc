@@ -74,6 +74,10 @@ Result<void> LogSplice::append(std::span<const BatchToAppend> batches) {
   return {};
 }
 
+Result<void> LogSplice::add_file(const std::string& name, BytesView bytes) {
+  return io::write_file_atomically(*fs_, io::join(io::join(directory_, kSpliceStaging), name), bytes);
+}
+
 Result<void> LogSplice::commit(std::set<Offset> replaced, std::vector<std::string> other_files, bool begins_log) {
   // An empty segment keeps the log's start and end in place.
   if (!file_ && (!replaced.empty() || begins_log)) TRY(write({}));
@@ -102,7 +106,7 @@ Result<void> finish_splice(io::FileSystem& fs, const io::Path& directory) {
   if (!TRY(fs.exists(install))) return {};
   TRY(fs.sync_directory(directory));
   for (const io::DirectoryEntry& entry : TRY(fs.list(install))) {
-    if (entry.name.ends_with(kLogSuffix))
+    if (!entry.name.starts_with(kSplicePlan))
       TRY(fs.rename(io::join(install, entry.name), io::join(directory, entry.name)));
   }
   TRY(fs.sync_directory(directory));

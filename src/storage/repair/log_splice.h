@@ -1,6 +1,6 @@
 // Replaces segments of a closed log, so that a crash leaves either the old ones or the new ones.
 //
-//   repair.staging/   The new .log files are being written. A load deletes this directory.
+//   repair.staging/   The new files are being written. A load deletes this directory.
 //   repair.ready/     They are durable, and its file `plan` names the files to delete. From here on, the new ones win.
 //   repair.install/   The old files are gone, and the new ones move into the partition directory.
 //
@@ -31,6 +31,8 @@ class LogSplice {
   Result<void> copy(const ByteSource& old, FilePosition from, FilePosition end);
   // Starts a new segment whenever the present one is full.
   Result<void> append(std::span<const BatchToAppend> batches);
+  // Adds a small file, which takes the place of any with this name.
+  Result<void> add_file(const std::string& name, BytesView bytes);
   // Deletes the segments with the base offsets in `replaced`, and `other_files`, and moves the new segments in.
   // `begins_log` says that no old segment precedes them.
   Result<void> commit(std::set<Offset> replaced, std::vector<std::string> other_files, bool begins_log);

@@ -3,6 +3,7 @@
 
 #include "protocol/messages/offset_commit.h"
 #include "protocol/messages/offset_fetch.h"
+#include "remote_log/stores/faulty_store.h"
 #include "storage/log/tiering/log_tiering.h"
 #include "workload.h"
 
@@ -42,7 +43,7 @@ class Consumer final : public Actor {
       check_out_of_range(node);
       // The records have been deleted, or the replica lags.
       position_ = std::max(position_, world_.history.requested_log_start(partition_));
-    } else if (error == ErrorCode::UNKNOWN_SERVER_ERROR && world_.is_tiered) {
+    } else if (is_failed_remote_read(error)) {
       ++world_.coverage["failed remote reads"];
     } else if (error != ErrorCode::NONE) {
       expect_retriable(error, "Fetch");
@@ -65,6 +66,15 @@ class Consumer final : public Actor {
   bool leads(NodeId node) {
     const std::shared_ptr<Partition> replica = world_.replica(node, partition_);
     return replica != nullptr && replica->leadership().is_leader && !world_.is_stale(node, partition_);
+  }
+
+  // The store may have failed, returned corrupt bytes, or lost the segment to a deletion during the read.
+  bool is_failed_remote_read(ErrorCode error) {
+    if (!world_.is_tiered || (error != ErrorCode::UNKNOWN_SERVER_ERROR && error != ErrorCode::CORRUPT_MESSAGE)) {
+      return false;
+    }
+    return world_.cluster.remote_store().injected_faults() > 0 ||
+           position_ < world_.history.requested_log_start(partition_);
   }
 
   // A real consumer would reset its position, and skip the records in remote storage.

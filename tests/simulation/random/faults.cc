@@ -408,10 +408,10 @@ bool FaultInjector::fail_store_calls() {
     if (world_.one_in(2)) *rate = static_cast<int>(world_.between(20, 180));
   }
   const std::int64_t duration = duration_ms();
-  cluster_.journal().note(fmt::format("fail calls to the store for {} ms; of 1000, {} before and {} after the effect, and "
-                                      "{}/{}/{} reads are missing/truncated/corrupt",
-                                      duration, rates.error_before, rates.error_after, rates.missing, rates.truncated,
-                                      rates.corrupt));
+  cluster_.journal().note(
+      fmt::format("fail calls to the store for {} ms; of 1000, {} before and {} after the effect, and "
+                  "{}/{}/{} reads are missing/truncated/corrupt",
+                  duration, rates.error_before, rates.error_after, rates.missing, rates.truncated, rates.corrupt));
   cluster_.remote_store().set_rates(rates);
   world_.after(duration, [this] { cluster_.remote_store().set_rates({}); });
   return true;

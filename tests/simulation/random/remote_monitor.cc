@@ -35,14 +35,15 @@ std::string stem_of(const RemoteSegment& segment) {
 }  // namespace
 
 RemoteMonitor::RemoteMonitor(World& world) : world_(world) {
-  world_.cluster.remote_store().set_hook([this](remote_log::StoreCall call, const std::string& key, const auto& /*stop*/) {
-    read_new_objects();
-    if (call == remote_log::StoreCall::write && key.ends_with(".log")) unread_keys_.insert(key);
-    if (call != remote_log::StoreCall::remove) return;
-    for (const auto& [id, segment] : segments_) {
-      if (key.contains(id.to_string())) unchecked_.insert(id);
-    }
-  });
+  world_.cluster.remote_store().set_hook(
+      [this](remote_log::StoreCall call, const std::string& key, const auto& /*stop*/) {
+        read_new_objects();
+        if (call == remote_log::StoreCall::write && key.ends_with(".log")) unread_keys_.insert(key);
+        if (call != remote_log::StoreCall::remove) return;
+        for (const auto& [id, segment] : segments_) {
+          if (key.contains(id.to_string())) unchecked_.insert(id);
+        }
+      });
 }
 
 RemoteMonitor::~RemoteMonitor() {
@@ -81,7 +82,8 @@ void RemoteMonitor::follow_retention() {
 
 bool RemoteMonitor::read_metadata() {
   const metadata::PartitionState& state = *world_.cluster.image()->partition(world_.remote_metadata);
-  const std::shared_ptr<Partition> leader = state.leader ? world_.replica(*state.leader, world_.remote_metadata) : nullptr;
+  const std::shared_ptr<Partition> leader =
+      state.leader ? world_.replica(*state.leader, world_.remote_metadata) : nullptr;
   if (leader == nullptr || !leader->leadership().is_leader || world_.is_stale(*state.leader, world_.remote_metadata)) {
     return false;
   }
@@ -144,7 +146,8 @@ void RemoteMonitor::check_objects(const RemoteSegment& segment) {
     return world_.history.violated(Invariant::acknowledged_is_kept,
                                    fmt::format("{} is finished, but has no {} object", describe(segment), suffix));
   }
-  const ByteVector bytes = io::read_file(world_.cluster.remote_disk(), path_of_object(stem_of(segment) + ".log")).value();
+  const ByteVector bytes =
+      io::read_file(world_.cluster.remote_disk(), path_of_object(stem_of(segment) + ".log")).value();
   const Offset end = world_.history.observed(segment.partition.name, segment.broker, segment.base_offset, bytes);
   if (end == next(segment.last_offset)) return;
   world_.history.violated(Invariant::acknowledged_is_kept,
@@ -169,10 +172,10 @@ void RemoteMonitor::check_replica(NodeId node, const TopicPartition& partition, 
   const Offset copied = copied_end(partition, deletable_end, Count::finished);
   if (copied >= needed_end) return;
   const bool was_copied = copied_end(partition, copied, Count::ever_finished) > copied;
-  world_.history.violated(Invariant::acknowledged_is_kept,
-                          fmt::format("broker {} has {} locally from offset {} on, but the copy of offset {} {}", node,
-                                      partition.to_string(), local_start, copied,
-                                      was_copied ? "was deleted" : "is not finished"));
+  world_.history.violated(
+      Invariant::acknowledged_is_kept,
+      fmt::format("broker {} has {} locally from offset {} on, but the copy of offset {} {}", node,
+                  partition.to_string(), local_start, copied, was_copied ? "was deleted" : "is not finished"));
 }
 
 Offset RemoteMonitor::copied_end(const TopicPartition& partition, Offset from, Count count) const {
@@ -180,7 +183,8 @@ Offset RemoteMonitor::copied_end(const TopicPartition& partition, Offset from, C
   for (const Uuid id : ever_finished_) {
     const RemoteSegment& segment = segments_.at(id);
     const bool counts = count == Count::ever_finished || segment.state == SegmentState::copy_finished;
-    if (counts && segment.partition.name == partition) ranges.emplace_back(segment.base_offset, next(segment.last_offset));
+    if (counts && segment.partition.name == partition)
+      ranges.emplace_back(segment.base_offset, next(segment.last_offset));
   }
   std::ranges::sort(ranges);
   for (const auto& [base_offset, next_offset] : ranges) {

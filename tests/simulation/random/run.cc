@@ -136,7 +136,8 @@ class Run {
  private:
   Result<void> form_cluster() {
     TRY(cluster_->start_all());
-    TopicConfigs configs = {{"internal.segment.bytes", std::to_string(world_.between(800, world_.is_tiered ? 2'500 : 6'000))}};
+    TopicConfigs configs = {
+        {"internal.segment.bytes", std::to_string(world_.between(800, world_.is_tiered ? 2'500 : 6'000))}};
     if (world_.one_in(8) && !world_.flushes_every_write)
       configs["flush.messages"] = std::to_string(world_.between(1, 5));
     const bool is_alone = cluster_->is_single_node();
@@ -244,8 +245,8 @@ class Run {
     if (world_.history.violation()) return false;
     faults_.heal();
     if (world_.has_disk_faults && !end_disk_faults()) return false;
-    return finish(writers_) && settle() && repair_hidden_damage() && apply_retention_and_faults() &&
-           finish(readers_) && read_group_offsets() && finish_uploads() && settle();
+    return finish(writers_) && settle() && repair_hidden_damage() && apply_retention_and_faults() && finish(readers_) &&
+           read_group_offsets() && finish_uploads() && settle();
   }
 
   bool expect(const std::function<bool()>& condition, const std::string& otherwise) {

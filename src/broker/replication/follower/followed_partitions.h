@@ -78,7 +78,7 @@ class FollowedPartitions {
     std::optional<MonotonicNs> paused_until;
     std::uint64_t last_served = 0;  // orders the partitions by when they last got records
     bool awaits_remote_start = false;
-    int failures = 0;               // in a row
+    int failures = 0;  // in a row
     bool has_logged_problem = false;
     bool has_lost_log = false;  // it was closed for a repair or a deletion, and no other has taken its place
   };

@@ -41,7 +41,7 @@ void RemoteStarter::find_start(const Request& request, Done done) {
     search->log_start = start.offset;
     const bool can_ask = replica_list_offsets_version(search->request.metadata_version) >=
                          special_offsets::kEarliestPendingUploadVersion;
-    search->request.skips_uploaded && can_ask ? find_first_pending(search) : find_local_start(search);
+    search->request.skips_uploaded&& can_ask ? find_first_pending(search) : find_local_start(search);
   });
 }
 

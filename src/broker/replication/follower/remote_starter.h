@@ -71,7 +71,8 @@ class RemoteStarter {
   const std::string client_id_;
   RemoteCalls remote_;
   std::size_t searches_ = 0;
-  std::map<protocol::NodeAddress, std::unique_ptr<protocol::ClientConnection>> connections_;  // while there are searches
+  std::map<protocol::NodeAddress, std::unique_ptr<protocol::ClientConnection>>
+      connections_;  // while there are searches
 };
 
 }  // namespace cordwood::broker

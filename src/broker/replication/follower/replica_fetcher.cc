@@ -95,7 +95,8 @@ void ReplicaFetcher::hurry(MonotonicNs now) {
 
 void ReplicaFetcher::find_remote_starts() {
   for (const auto& [assignment, skips_uploaded] : partitions_.take_remote_starts()) {
-    if (!starter_) starter_ = std::make_unique<RemoteStarter>(context_.config, *context_.remote_tier, *loop_, client_id_);
+    if (!starter_)
+      starter_ = std::make_unique<RemoteStarter>(context_.config, *context_.remote_tier, *loop_, client_id_);
     const RemoteStarter::Request request{.partition = {assignment.key.topic_id, assignment.partition},
                                          .leader_epoch = assignment.leader_epoch,
                                          .leader = *target_.address,

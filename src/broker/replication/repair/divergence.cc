@@ -91,8 +91,8 @@ class DivergenceSearch : public std::enable_shared_from_this<DivergenceSearch> {
   }
 
   void wait_for(NodeId peer, const Error& why) {
-    step_.done(
-        RepairOutcome{RepairOutcome::Kind::must_wait, fmt::format("broker {} cannot be read: {}", peer, why.message())});
+    step_.done(RepairOutcome{RepairOutcome::Kind::must_wait,
+                             fmt::format("broker {} cannot be read: {}", peer, why.message())});
   }
 
   RepairStep step_;

@@ -142,7 +142,8 @@ bool list_offsets_of_held_replica(const ServiceEnvironment& env, storage::LogMan
       into.error_code = offset ? ErrorCode::NONE : ErrorCode::KAFKA_STORAGE_ERROR;
       if (offset) into.offset = offset->value;
       if (offset && asked.timestamp == kEarliestLocal) {
-        into.leader_epoch = remote_log::LogHistory(held.log->epochs(), next(*offset)).epoch_of(*offset).value_or(LeaderEpoch{-1}).value;
+        into.leader_epoch =
+            remote_log::LogHistory(held.log->epochs(), next(*offset)).epoch_of(*offset).value_or(LeaderEpoch{-1}).value;
       }
     }
     waiting.answer(response);

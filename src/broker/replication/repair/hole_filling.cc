@@ -92,7 +92,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   // A remote batch is ours if it has the epoch that our log had there. Without our epochs, it is judged like a batch
   // that a follower has not seen committed.
   PeerReplica remote_source() const {
-    const bool knows_epochs = !epochs_.empty() && epochs_.front().start_offset <= std::max(hole_.from, checkpoints_.log_start);
+    const bool knows_epochs =
+        !epochs_.empty() && epochs_.front().start_offset <= std::max(hole_.from, checkpoints_.log_start);
     return {.partition = step_.tiered->name,
             .topic_id = step_.tiered->topic_id,
             .leader_epoch = LeaderEpoch{hole_.epoch_after},
@@ -226,9 +227,11 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
     if (has_later_batches_ && (candidates_.size() == 1 || (candidates_.size() > 1 && !step_.accepts_loss))) {
       return choose_candidate();
     }
-    const auto tiered = std::ranges::find_if(peers, [&](const PeerReplica& peer) { return peer.has_only_remotely(cursor_); });
+    const auto tiered =
+        std::ranges::find_if(peers, [&](const PeerReplica& peer) { return peer.has_only_remotely(cursor_); });
     if (tiered != peers.end() && !has_peer_with_gap_ && !step_.accepts_loss) {
-      step_.peers.silence = fmt::format("broker {} has it in remote storage, where this broker cannot find it", tiered->id);
+      step_.peers.silence =
+          fmt::format("broker {} has it in remote storage, where this broker cannot find it", tiered->id);
       return wait();
     }
     if (has_peer_with_gap_ && step_.is_compacted) {
@@ -298,8 +301,8 @@ class HoleFiller : public std::enable_shared_from_this<HoleFiller> {
   void commit(bool is_identical) {
     RepairOutcome outcome{.bytes = bytes_};
     if (!sources_.empty()) {
-      outcome.text = fmt::format("copied offsets {} to {} from {}", hole_.from, to_.value - 1,
-                                 fmt::join(sources_, " and "));
+      outcome.text =
+          fmt::format("copied offsets {} to {} from {}", hole_.from, to_.value - 1, fmt::join(sources_, " and "));
     }
     if (lost_from_ && !(step_.is_compacted && hole_.size() == ByteCount{0})) {
       outcome.kind = RepairOutcome::Kind::lost;

@@ -96,9 +96,10 @@ void replace_log(const StepPtr& step, const PeerReplica& peer, OldLog old, After
   }
   const auto on_start = [step, peer, old, then = std::move(then)](const Result<RemoteStart>& start) {
     if (!start) {
-      return then({.end = CopiedRange::End::peer_failed,
-                   .problem = fmt::format("broker {} has the offsets before {} in remote storage, which cannot be read: {}",
-                                          peer.id, peer.local_start, start.error().message())});
+      return then(
+          {.end = CopiedRange::End::peer_failed,
+           .problem = fmt::format("broker {} has the offsets before {} in remote storage, which cannot be read: {}",
+                                  peer.id, peer.local_start, start.error().message())});
     }
     const Result<bool> is_covered = is_covered_remotely(*step, peer, *start);
     if (!is_covered) return step->done(is_covered.error());

@@ -176,19 +176,20 @@ void LogRepairer::ask_peers(const Round& round, std::function<void(RepairStep)> 
   std::optional<remote_log::TopicIdPartition> tiered;
   if (round.log->is_tiered()) tiered = {round.image->topic(round.partition.topic)->id, round.partition};
   const PeerClient::Tiering tiering = tiered ? PeerClient::Tiering::on : PeerClient::Tiering::off;
-  client_.survey(*round.image, round.partition, tiering, [this, round, tiered, step = std::move(step)](PeerSurvey peers) {
-    step({.fs = *context_.environment.fs,
-          .client = client_,
-          .log = round.log,
-          .peers = std::move(peers),
-          .has_leader = is_led_by_other(round.state, context_.config.node_id),
-          .is_compacted = round.config.cleanup_compact,
-          .accepts_loss = jobs_.at(round.partition).history.accepts_loss,
-          .is_impatient = !round.log->health().has_evidence() && !is_within_grace(jobs_.at(round.partition)),
-          .counts_as_complete = counts_as_complete(round.state, context_.config.node_id),
-          .tiered = tiered,
-          .done = [this, round](const Result<RepairOutcome>& outcome) { on_outcome(round, outcome); }});
-  });
+  client_.survey(
+      *round.image, round.partition, tiering, [this, round, tiered, step = std::move(step)](PeerSurvey peers) {
+        step({.fs = *context_.environment.fs,
+              .client = client_,
+              .log = round.log,
+              .peers = std::move(peers),
+              .has_leader = is_led_by_other(round.state, context_.config.node_id),
+              .is_compacted = round.config.cleanup_compact,
+              .accepts_loss = jobs_.at(round.partition).history.accepts_loss,
+              .is_impatient = !round.log->health().has_evidence() && !is_within_grace(jobs_.at(round.partition)),
+              .counts_as_complete = counts_as_complete(round.state, context_.config.node_id),
+              .tiered = tiered,
+              .done = [this, round](const Result<RepairOutcome>& outcome) { on_outcome(round, outcome); }});
+      });
 }
 
 Result<void> LogRepairer::release(const Round& round, std::optional<LeaderEpoch> guard_epoch) {

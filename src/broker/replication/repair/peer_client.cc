@@ -91,8 +91,7 @@ void PeerClient::survey(const metadata::Image& image, const TopicPartition& part
     ++gathering->waiting;
     probe({id, *address, partition, image.topic(partition.topic)->id, LeaderEpoch{state.leader_epoch},
            state.leader == id},
-          tiering,
-          [gathering, count_down, id](Result<PeerReplica> peer) {
+          tiering, [gathering, count_down, id](Result<PeerReplica> peer) {
             if (peer) {
               gathering->survey.replicas.push_back(std::move(*peer));
             } else {

@@ -35,10 +35,10 @@ struct RepairStep {
   PeerSurvey peers;
   bool has_leader = false;  // other than this broker, whether it responded or not
   bool is_compacted = false;
-  bool accepts_loss = false;        // the replicas that did not respond count as having nothing
-  bool is_impatient = false;        // they also do for a log that is only unproven
-  bool counts_as_complete = false;  // for the controller
-  bool has_diverged = false;        // see mark_diverged_logs()
+  bool accepts_loss = false;                           // the replicas that did not respond count as having nothing
+  bool is_impatient = false;                           // they also do for a log that is only unproven
+  bool counts_as_complete = false;                     // for the controller
+  bool has_diverged = false;                           // see mark_diverged_logs()
   std::optional<remote_log::TopicIdPartition> tiered;  // set if the partition is
   std::function<void(Result<RepairOutcome>)> done;
 

@@ -26,7 +26,7 @@ std::optional<Offset> last_corrupt_uploaded(const storage::PartitionLog& log, co
   }
   const std::shared_ptr<const storage::SegmentList> segments = log.segment_list();
   for (const auto& segment : *segments) {
-    if (segment->is_stand_in()) corrupt.insert(segment->base_offset());
+    if (segment->is_missing()) corrupt.insert(segment->base_offset());
   }
   const auto after = corrupt.upper_bound(*highest_remote);
   return after == corrupt.begin() ? std::nullopt : std::optional(*std::prev(after));
@@ -83,9 +83,10 @@ void LocalLogCheck::drop_corrupt_segment(storage::PartitionLog& log, const remot
   if (dropped) dropped = log.tiering().delete_local_before(end);
   if (dropped) {
     failed_drops_.erase(partition);
-    logger_.warn("{}: deleted the local segments before offset {}, because offset {} is corrupt or missing there. No "
-                 "record is lost: remote storage has them",
-                 partition.name.to_string(), end, corrupt);
+    logger_.warn(
+        "{}: deleted the local segments before offset {}, because offset {} is corrupt or missing there. No "
+        "record is lost: remote storage has them",
+        partition.name.to_string(), end, corrupt);
   } else if (dropped.error().code != Errc::closed && failed_drops_.insert(partition).second) {
     logger_.error("{}: offset {} is corrupt or missing locally, and its remote copy cannot take its place yet: {}",
                   partition.name.to_string(), corrupt, dropped.error().message());

@@ -28,8 +28,9 @@ std::optional<Offset> find_contradicted_boundary(const PartitionCatalog& catalog
     for (const Offset offset : {entry.start_offset - OffsetDelta{1}, entry.start_offset}) {
       const std::optional<LeaderEpoch> epoch = history.epoch_of(offset);
       if (offset < log_start) continue;
-      const bool is_contradicted = epoch ? !catalog.find(*epoch, offset) && newest_epoch_at(catalog, offset, {INT32_MAX})
-                                         : catalog.find(entry.epoch, offset).has_value();
+      const bool is_contradicted = epoch
+                                       ? !catalog.find(*epoch, offset) && newest_epoch_at(catalog, offset, {INT32_MAX})
+                                       : catalog.find(entry.epoch, offset).has_value();
       if (is_contradicted) return offset;
     }
   }
@@ -79,7 +80,8 @@ Result<LogHistory> StoredPartition::read_history(Offset end, LeaderEpoch last_ep
   const auto descends = [](const storage::EpochEntry& before, const storage::EpochEntry& after) {
     return after.epoch <= before.epoch || after.start_offset < before.start_offset;
   };
-  if (epochs.empty() || epochs.back().epoch != last_epoch || std::ranges::adjacent_find(epochs, descends) != epochs.end()) {
+  if (epochs.empty() || epochs.back().epoch != last_epoch ||
+      std::ranges::adjacent_find(epochs, descends) != epochs.end()) {
     return Error{Errc::corrupt, fmt::format("{} do not ascend to epoch {}", name, last_epoch)};
   }
   std::optional<Offset> contradicted;

@@ -18,12 +18,14 @@ namespace cordwood::broker::tiering {
 struct TieredReplicas::Parts {
   Parts(const Dependencies& dependencies, const RemoteTier& tier)
       : deps(dependencies),
-        check(deps.logs, tier, [this](const remote_log::TopicIdPartition& partition) { return open(partition); },
-              deps.env.logger),
+        check(
+            deps.logs, tier, [this](const remote_log::TopicIdPartition& partition) { return open(partition); },
+            deps.env.logger),
         pool(deps.runner != nullptr
                  ? std::make_unique<IoPool>(deps.env.timers, *deps.runner)
-                 : std::make_unique<IoPool>(deps.env.timers, static_cast<std::size_t>(std::max(
-                                                                 deps.env.config.remote_log.manager_follower_thread_pool_size, 1)))) {}
+                 : std::make_unique<IoPool>(deps.env.timers,
+                                            static_cast<std::size_t>(std::max(
+                                                deps.env.config.remote_log.manager_follower_thread_pool_size, 1)))) {}
 
   std::unique_ptr<RemotePartition> open(const remote_log::TopicIdPartition& partition) const {
     const auto access = [&catalogs = deps.catalogs, partition](const CatalogSource::Query& query) {
@@ -54,7 +56,8 @@ struct TieredReplicas::Parts {
   const std::unique_ptr<IoPool> pool;
 };
 
-TieredReplicas::TieredReplicas(const Dependencies& dependencies) : parts_(std::make_unique<Parts>(dependencies, *this)) {
+TieredReplicas::TieredReplicas(const Dependencies& dependencies)
+    : parts_(std::make_unique<Parts>(dependencies, *this)) {
   configure(dependencies.env.config.remote_log);
   parts_->check_later();
 }
@@ -93,8 +96,9 @@ Result<Offset> TieredReplicas::copied_end(const remote_log::TopicIdPartition& pa
 Result<LeaderEpoch> TieredReplicas::epoch_at(const remote_log::TopicIdPartition& partition, Offset offset,
                                              LeaderEpoch limit) const {
   std::optional<LeaderEpoch> epoch;
-  TRY(parts_->query(
-      partition, [&](const remote_log::PartitionCatalog& catalog) { epoch = newest_epoch_at(catalog, offset, limit); }));
+  TRY(parts_->query(partition, [&](const remote_log::PartitionCatalog& catalog) {
+    epoch = newest_epoch_at(catalog, offset, limit);
+  }));
   if (epoch) return *epoch;
   return Error{Errc::out_of_range, fmt::format("no remote segment holds offset {}", offset)};
 }

@@ -1,5 +1,7 @@
 #include "storage/log/maintenance/retention_enforcer.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -130,13 +132,56 @@ Result<Offset> RetentionEnforcer::prepare_local_deletion(TimestampMs now) {
   const std::size_t count =
       std::min(TRY(judge(*list, log_end, uploaded_end, now, nullptr)).deletable, list->size() - 1);
   const Offset new_base = (*list)[count]->base_offset();
-  if (count == 0 || new_base <= segments_.log_start() || !TRY(save_epochs_below(new_base))) return Offset{0};
-  TRY(secure_boundary_snapshot(context_, segments_, ledger_, *list, count));
+  if (count == 0 || new_base <= segments_.log_start()) return Offset{0};
+  return TRY(secure_local_start(*list, count)) ? new_base : Offset{0};
+}
+
+Result<bool> RetentionEnforcer::secure_local_start(const SegmentList& list, std::size_t count) {
+  const Offset new_base = list[count]->base_offset();
+  if (!TRY(save_epochs_below(new_base))) return false;
+  TRY(secure_boundary_snapshot(context_, segments_, ledger_, list, count));
   TRY(written_unless_short(
       update_remote_epoch_file(context_.fs(), context_.directory(), segments_, ledger_.epochs(), new_base)));
   // A load takes the first segment that it finds for the local start, so no later one may lack its name.
   TRY(context_.fs().sync_directory(context_.directory()));
-  return new_base;
+  return true;
+}
+
+Result<void> RetentionEnforcer::delete_uploaded_before(Offset base_offset) {
+  Result<void> deleted = delete_uploaded(base_offset);
+  if (deleted || deleted.error().code != Errc::io || is_shortage(deleted.error())) return deleted;
+  context_.lifecycle().fail(deleted.error());
+  context_.listeners().notify_failure(deleted.error());
+  return deleted;
+}
+
+Result<void> RetentionEnforcer::delete_uploaded(Offset base_offset) {
+  FilesLock files_lock(segments_.locks());
+  TRY(context_.lifecycle().check_open());
+  const auto list = segments_.published();
+  const std::size_t count = floor_segment(*list, base_offset);
+  if (count == list->size() || (*list)[count]->base_offset() != base_offset || base_offset > segments_.uploaded_end()) {
+    return Error{Errc::invalid, fmt::format("no uploaded segment ends before offset {}", base_offset)};
+  }
+  if (count == 0) return {};
+  if (!TRY(secure_local_start(*list, count))) return Error{Errc::no_space, "cannot save the leader epochs"};
+  Deletion deletion;
+  {
+    // The files lock has kept truncations and other deletions away.
+    AppendLock lock(segments_.locks(), LockHold::across_io);
+    TRY(context_.lifecycle().check_open());
+    steps_.truncator.move_local_start(base_offset);
+    unlist_first(count, deletion);
+  }
+  return retire(deletion);
+}
+
+void RetentionEnforcer::unlist_first(std::size_t count, Deletion& into) {
+  const SegmentList& list = segments_.list();
+  const auto first_kept = list.begin() + static_cast<std::ptrdiff_t>(count);
+  into.segments.assign(list.begin(), first_kept);
+  segments_.publish(SegmentList(first_kept, list.end()));
+  into.snapshots = ledger_.forget_snapshots(into.segments);
 }
 
 // Decides again under the lock, where the list, the end and the configuration cannot change.
@@ -163,7 +208,6 @@ Result<RetentionEnforcer::Deletion> RetentionEnforcer::remove_from_list(Timestam
   }
   const SegmentList& list = segments_.list();
   const auto first_kept = list.begin() + static_cast<std::ptrdiff_t>(count);
-  deletion.segments.assign(list.begin(), first_kept);
   if (count > 0) deleting_from_.store(list.front()->base_offset());
   // Readers see the new start before the segments leave the list, so none of them looks for a deleted offset.
   if (is_local) {
@@ -171,8 +215,7 @@ Result<RetentionEnforcer::Deletion> RetentionEnforcer::remove_from_list(Timestam
   } else {
     TRY(steps_.truncator.move_log_start((*first_kept)->base_offset()));
   }
-  segments_.publish(SegmentList(first_kept, list.end()));
-  deletion.snapshots = ledger_.forget_snapshots(deletion.segments);
+  unlist_first(count, deletion);
   return deletion;
 }
 
@@ -186,7 +229,11 @@ Result<RetentionEnforcer::Deletion> RetentionEnforcer::delete_segments(Timestamp
   }
   Deletion deletion = TRY(remove_from_list(now, prepared_end));
   if (!deletion.rolled_to) deletion.rolled_to = rolled_for_upload;
-  if (deletion.segments.empty()) return deletion;
+  if (!deletion.segments.empty()) TRY(retire(deletion));
+  return deletion;
+}
+
+Result<void> RetentionEnforcer::retire(const Deletion& deletion) {
   // With this file, a crash in the next steps would leave a log that seems to start in remote storage.
   if (segments_.was_tiered() && segments_.local_start() == segments_.log_start()) {
     TRY(remove_remote_epoch_file(context_.fs(), context_.directory()));
@@ -200,7 +247,7 @@ Result<RetentionEnforcer::Deletion> RetentionEnforcer::delete_segments(Timestamp
   const Result<void> saved = ledger_.epochs().save(context_.fs(), context_.directory());
   if (!saved && !is_shortage(saved.error())) return saved.error();
   deleting_from_.store(kNotDeleting);
-  return deletion;
+  return {};
 }
 
 Result<std::vector<RetentionVerdict>> RetentionEnforcer::apply_retention(TimestampMs now) {

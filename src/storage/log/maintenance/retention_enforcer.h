@@ -39,6 +39,8 @@ class RetentionEnforcer {
   Result<std::vector<RetentionVerdict>> apply_retention(TimestampMs now) EXCLUDES(kFilesLock, kAppendLock);
   Result<std::vector<RetentionVerdict>> explain_retention(TimestampMs now) const EXCLUDES(kAppendLock);
   std::optional<Offset> first_segment_base() const;
+  // Implements LogTiering::delete_local_before().
+  Result<void> delete_uploaded_before(Offset base_offset) EXCLUDES(kFilesLock, kAppendLock);
 
  private:
   struct Finding {
@@ -69,6 +71,12 @@ class RetentionEnforcer {
   Result<std::optional<Offset>> roll_for_upload(TimestampMs now) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
   // Returns the offset below which local limits may delete segments.
   Result<Offset> prepare_local_deletion(TimestampMs now) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
+  // Makes durable what a load needs without the first `count` segments. Returns false if the disk is too full.
+  Result<bool> secure_local_start(const SegmentList& list, std::size_t count) REQUIRES(kFilesLock)
+      EXCLUDES(kAppendLock);
+  Result<void> delete_uploaded(Offset base_offset) EXCLUDES(kFilesLock, kAppendLock);
+  void unlist_first(std::size_t count, Deletion& into) REQUIRES(kAppendLock);
+  Result<void> retire(const Deletion& deletion) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
   Result<bool> save_epochs_below(Offset end) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
   Result<Deletion> remove_from_list(TimestampMs now, Offset prepared_end) REQUIRES(kFilesLock) EXCLUDES(kAppendLock);
   Result<Deletion> delete_segments(TimestampMs now) EXCLUDES(kFilesLock, kAppendLock);

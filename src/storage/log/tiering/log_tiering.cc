@@ -136,6 +136,10 @@ Result<void> LogTiering::save_epochs() {
                                   segments.local_start());
 }
 
+Result<void> LogTiering::delete_local_before(Offset base_offset) {
+  return parts_.retention.delete_uploaded_before(base_offset);
+}
+
 Result<void> LogTiering::restart_after(const RemotePrefix& prefix) {
   if (!is_tiered()) {
     return Error{Errc::invalid, fmt::format("{} cannot start in remote storage, because its topic is not tiered",

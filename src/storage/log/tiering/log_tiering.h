@@ -118,6 +118,10 @@ class LogTiering {
   // Errors: io, no_space, closed.
   Result<void> save_epochs();
 
+  // Deletes the local segments before the one at `base_offset`, whatever the local limits say. Errors: invalid unless
+  // that segment exists and all earlier ones are uploaded; io, no_space, closed.
+  Result<void> delete_local_before(Offset base_offset);
+
   // Empties the log and continues it at `prefix.next_offset`, with the epochs, producers and open transactions of that
   // offset. A crash leaves a part of the old log, an empty log, or the complete result. Call it through
   // LogManager::restart_after_remote(). Errors: corrupt for a companion and invalid for the offsets or for a log that

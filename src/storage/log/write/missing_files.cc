@@ -43,6 +43,11 @@ Result<bool> MissingFiles::replace_if_lost(SegmentList& list, std::size_t index)
   if (context_.integrity().is_watched()) {
     context_.integrity().report_corruption(segment.base_offset(),
                                            fmt::format("{} was removed", io::file_name(segment.path_of(kLogSuffix))));
+  } else if (last_offset < segments_.uploaded_end()) {
+    context_.logger().error(
+        "{}: {} was removed while the broker ran. Consumers skip offsets {} to {} until their remote copy has been "
+        "verified, which happens within remote.log.manager.task.interval.ms",
+        context_.partition().to_string(), segment.path_of(kLogSuffix), segment.base_offset(), last_offset);
   } else {
     context_.logger().error(
         "{}: {} was removed while the broker ran. Offsets {} to {} are lost, and consumers skip them. If "

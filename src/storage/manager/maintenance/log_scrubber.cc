@@ -8,6 +8,7 @@
 
 #include "storage/checkpoint_file.h"
 #include "storage/health/log_integrity.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -42,6 +43,14 @@ ScrubStatus LogScrubber::status() const {
     status = status_;
   }
   std::erase_if(status.corrupt_logs, [&](const auto& entry) { return registry_.find(entry.first) == nullptr; });
+  // A segment that has been deleted locally is read from remote storage.
+  for (auto& [partition, offsets] : status.corrupt_offsets) {
+    if (const std::shared_ptr<PartitionLog> log = registry_.find(partition)) {
+      offsets.erase(offsets.begin(), offsets.lower_bound(log->first_segment_base().value_or(Offset{0})));
+    }
+    if (offsets.empty()) status.corrupt_logs.erase(partition);
+  }
+  std::erase_if(status.corrupt_offsets, [&](const auto& entry) { return !status.corrupt_logs.contains(entry.first); });
   return status;
 }
 
@@ -104,10 +113,16 @@ void LogScrubber::report(PartitionLog& log, Offset suspect, const std::string& c
     const MutexLock lock(mu_);
     const bool is_known = status_.corrupt_logs.contains(log.partition());
     if (!is_watched && !finding_) status_.corrupt_logs[log.partition()] = finding_.emplace(cause);
+    if (!is_watched && log.tiering().is_tiered()) status_.corrupt_offsets[log.partition()].insert(suspect);
     if (is_known) return;
     ++status_.faults;
   }
   if (is_watched) return;
+  if (suspect <= log.tiering().highest_remote_offset()) {
+    return env_.logger->warn(
+        "{}: the scrubber found corruption in {}. Its remote copy takes its place if that is intact", log.directory(),
+        cause);
+  }
   env_.logger->error(
       "{}: the scrubber found corruption in {}. No record was changed, and there is no other replica. Restore the "
       "segment from a backup, or run `cordwood verify` and `cordwood repair`",
@@ -119,7 +134,9 @@ void LogScrubber::end_log(PartitionLog& log) {
     report(log, first_gap_->suspect, first_gap_->cause);
   log.integrity().set_scrubbed_at(env_.clock->now());
   const MutexLock lock(mu_);
-  if (!finding_) status_.corrupt_logs.erase(log.partition());
+  if (finding_) return;
+  status_.corrupt_logs.erase(log.partition());
+  status_.corrupt_offsets.erase(log.partition());
 }
 
 void LogScrubber::begin_pass() {
@@ -130,6 +147,7 @@ void LogScrubber::begin_pass() {
   {
     const MutexLock lock(mu_);
     std::erase_if(status_.corrupt_logs, [&](const auto& entry) { return registry_.find(entry.first) == nullptr; });
+    std::erase_if(status_.corrupt_offsets, [&](const auto& entry) { return registry_.find(entry.first) == nullptr; });
     if (status_.passes > 0) return;
   }
   // Without a readable file the pass starts at the first log.

@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,8 @@ struct ScrubStatus {
   TimestampMs last_pass_ended = kNoTimestamp;
   // The logs without another replica in which the latest check found corruption, with the first finding.
   std::map<TopicPartition, std::string> corrupt_logs;
+  // For those of them that are tiered, an offset of each corrupt or missing local segment.
+  std::map<TopicPartition, std::set<Offset>> corrupt_offsets;
 };
 
 class LogScrubber {
