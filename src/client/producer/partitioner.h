@@ -10,12 +10,10 @@
 #include <span>
 
 #include "base/bytes.h"
+#include "base/murmur2.h"
 #include "base/random.h"
 
 namespace cordwood::client {
-
-// MurmurHash2 with the seed of Java's client, as a signed number of 32 bits.
-std::int32_t murmur2(BytesView bytes);
 
 // The partition of a record with this key. `partition_count` is above 0 (checked).
 std::int32_t partition_of_key(BytesView key, std::int32_t partition_count);

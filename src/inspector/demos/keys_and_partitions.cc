@@ -38,7 +38,7 @@ class Topic {
   std::vector<api::Fact> places(const std::vector<std::string>& keys) const {
     std::vector<api::Fact> facts;
     for (const std::string& key : keys) {
-      const std::int32_t hash = client::murmur2(as_bytes(key));
+      const std::int32_t hash = murmur2(as_bytes(key));
       facts.push_back(
           fact(fmt::format("partition of {}", key), fmt::format("{}", partition_of(key)),
                fmt::format("the murmur2 hash is {}, or {} without its sign bit; the partition is that number modulo {}",

@@ -65,7 +65,7 @@ void add_choice(const PartitionAt& at, const FoundLogRecord& found, Steps& steps
                           partition));
     return;
   }
-  const std::int32_t hash = client::murmur2(*found.key);
+  const std::int32_t hash = murmur2(*found.key);
   const auto bits = static_cast<std::uint32_t>(hash);
   const std::int32_t count = std::max(at.topic_partitions, 1);
   const std::int32_t chosen = client::partition_of_key(*found.key, count);

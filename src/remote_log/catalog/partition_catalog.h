@@ -64,6 +64,8 @@ class PartitionCatalog {
   std::vector<RemoteSegment> segments() const;
   // Visits the finished segments that end at or after `from`, by base offset.
   void visit_finished(Offset from, const Visitor& visit) const;
+  // Visits the finished segments that have an epoch older than `epoch`, by base offset.
+  void visit_finished_before(LeaderEpoch epoch, const Visitor& visit) const;
   // Visits the segments that are being copied or deleted, by base offset.
   void visit_unfinished(const Visitor& visit) const;
 
@@ -90,6 +92,9 @@ class PartitionCatalog {
   // deletions do not lower it. Unlike in Kafka, it stays below any offset from `local_start` on that has no copy, so a
   // local segment up to it can be deleted. Absent if nothing of `history` was ever copied.
   std::optional<Offset> highest_offset(const LogHistory& history, Offset local_start) const;
+  // `log_start`, raised past the remote segments that are known to have been deleted. A leader may have deleted them
+  // without this replica learning its log start. Unlike in Kafka, offsets that the catalog merely lacks do not count.
+  Offset retained_start(const LogHistory& history, Offset log_start, Offset local_start) const;
   // The size of the finished segments that are valid in `history`.
   ByteCount valid_size(const LogHistory& history) const;
   // The newest epoch of any segment that has been finished.
