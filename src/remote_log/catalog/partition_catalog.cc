@@ -278,10 +278,15 @@ std::optional<Offset> PartitionCatalog::first_missing(const LogHistory& history,
   return reached;
 }
 
-std::optional<Offset> PartitionCatalog::highest_offset(const LogHistory& history, Offset local_start) const {
-  const std::optional<Offset> copied = state_->newest_end(history, &State::EpochEnds::copied);
-  if (!copied) return std::nullopt;
-  const Offset end = first_missing(history, local_start, *copied).value_or(*copied);
+std::optional<Offset> PartitionCatalog::highest_offset(const LogHistory& history, Offset local_start,
+                                                       std::optional<Offset> known) const {
+  // Switching tiering off deletes the copies of local segments too.
+  const bool may_have_gaps = state_->newest_end(history, &State::EpochEnds::deleted) > local_start;
+  const Offset from = known && !may_have_gaps ? std::max(local_start, next(*known)) : local_start;
+  Offset end = first_missing(history, from, history.log_end()).value_or(history.log_end());
+  if (end <= local_start) {
+    end = std::min(local_start, state_->newest_end(history, &State::EpochEnds::copied).value_or(Offset{0}));
+  }
   if (end <= Offset{0}) return std::nullopt;
   return end - OffsetDelta{1};
 }

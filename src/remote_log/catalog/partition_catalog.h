@@ -90,8 +90,10 @@ class PartitionCatalog {
   std::optional<Offset> first_missing(const LogHistory& history, Offset from, Offset end) const;
   // The highest offset of the newest epoch that has any copy, capped at that epoch's last offset. As in Kafka,
   // deletions do not lower it. Unlike in Kafka, it stays below any offset from `local_start` on that has no copy, so a
-  // local segment up to it can be deleted. Absent if nothing of `history` was ever copied.
-  std::optional<Offset> highest_offset(const LogHistory& history, Offset local_start) const;
+  // local segment up to it can be deleted. Absent if nothing of `history` was ever copied. `known` is an earlier result
+  // for this history; without it, the time grows with the number of segments that are also local.
+  std::optional<Offset> highest_offset(const LogHistory& history, Offset local_start,
+                                       std::optional<Offset> known = {}) const;
   // `log_start`, raised past the remote segments that are known to have been deleted. A leader may have deleted them
   // without this replica learning its log start. Unlike in Kafka, offsets that the catalog merely lacks do not count.
   Offset retained_start(const LogHistory& history, Offset log_start, Offset local_start) const;

@@ -39,7 +39,7 @@ enum class RemoteHold : std::uint8_t {
   unlimited,      // neither retention.ms nor retention.bytes is set
   policy,         // cleanup.policy has no `delete`
   within_limits,  // it is young enough, and does not fit into the excess over retention.bytes
-  after_older,    // an older segment stays
+  after_older,    // it has expired, but an older segment stays
   copying,        // its upload has not finished, and may still do so
   other_history,  // it is not valid in the leader's history, so the limits do not apply to it
   newer_leader,   // the catalog has an epoch that this replica does not know yet, so it deletes nothing
@@ -52,7 +52,6 @@ struct RetainedLog {
   Offset log_start;
   ByteCount local_only_size;  // of the local segments that start above the highest remote offset
   TimestampMs now;
-  std::optional<Uuid> running_copy = {};
   bool is_switched_off = false;  // the log start must have been raised to the local start
 };
 

@@ -1,0 +1,263 @@
+#include "remote_log/catalog/remote_retention.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace cordwood::remote_log {
+namespace {
+
+// A segment whose records have no timestamps is as old as its upload.
+TimestampMs newest_time_of(const RemoteSegment& segment) {
+  return segment.max_timestamp >= TimestampMs{0} ? segment.max_timestamp : segment.event_time;
+}
+
+// Judges the unfinished segments in any order, and the finished ones from the oldest on.
+class RemoteRetentionWalk {
+ public:
+  RemoteRetentionWalk(const PartitionCatalog& catalog, const RetainedLog& log)
+      : catalog_(catalog), log_(log), log_start_(log.log_start) {
+    const std::vector<storage::EpochEntry>& epochs = log.history.epochs();
+    is_outdated_ = epochs.empty() || catalog.newest_epoch() > epochs.back().epoch;
+    if (log.limits.deletes && log.limits.retention_bytes >= ByteCount{0}) {
+      excess_ = catalog.valid_size(log.history) + log.local_only_size - log.limits.retention_bytes;
+    }
+  }
+
+  Offset log_start() const { return log_start_; }
+  bool is_outdated() const { return is_outdated_; }
+  bool has_kept_one() const { return has_kept_one_; }
+
+  RemoteVerdict judge(const RemoteSegment& segment) {
+    RemoteVerdict verdict{segment};
+    if (segment.state == SegmentState::delete_started) {
+      verdict.rule = RemoteRule::unfinished_deletion;
+    } else if (is_outdated_ || last_epoch_of(segment) > log_.history.epochs().back().epoch) {
+      verdict.hold = RemoteHold::newer_leader;
+    } else if (segment.state == SegmentState::copy_started) {
+      judge_attempt(verdict);
+    } else {
+      judge_finished(verdict);
+    }
+    return verdict;
+  }
+
+  // The history must reach back to the log start. Otherwise it has lost epochs, and proves nothing.
+  bool has_only_old_epochs(const RemoteSegment& segment) const {
+    const storage::EpochEntry& oldest = log_.history.epochs().front();
+    return oldest.start_offset <= log_.log_start && last_epoch_of(segment) < oldest.epoch;
+  }
+
+ private:
+  static LeaderEpoch last_epoch_of(const RemoteSegment& segment) {
+    return segment.epochs.empty() ? LeaderEpoch{-1} : segment.epochs.back().epoch;
+  }
+
+  // The rules for a segment that holds nothing that the log still has.
+  RemoteRule rule_for_useless(const RemoteSegment& segment) const {
+    if (log_.is_switched_off) return RemoteRule::switched_off;
+    if (segment.last_offset < log_.log_start) return RemoteRule::log_start;
+    return has_only_old_epochs(segment) ? RemoteRule::old_epochs : RemoteRule::none;
+  }
+
+  // Its writer may still finish it, and a replica may then count on it. So other copies must hold its records.
+  void judge_attempt(RemoteVerdict& verdict) const {
+    const RemoteSegment& segment = verdict.segment;
+    verdict.rule = rule_for_useless(segment);
+    if (verdict.is_deleted()) return;
+    const Offset from = std::max(segment.base_offset, log_.log_start);
+    if (log_.history.is_valid(segment) && !catalog_.first_missing(log_.history, from, next(segment.last_offset))) {
+      verdict.rule = RemoteRule::abandoned_copy;
+    } else {
+      verdict.hold = RemoteHold::copying;
+    }
+  }
+
+  void judge_finished(RemoteVerdict& verdict) {
+    const bool is_valid = log_.history.is_valid(verdict.segment);
+    verdict.rule = rule_for_useless(verdict.segment);
+    if (!verdict.is_deleted()) {
+      if (is_valid) {
+        apply_limits(verdict);
+      } else {
+        verdict.hold = RemoteHold::other_history;
+      }
+    }
+    if (is_valid && excess_) *excess_ -= verdict.segment.size;
+  }
+
+  void apply_limits(RemoteVerdict& verdict) {
+    const RemoteSegment& segment = verdict.segment;
+    const std::optional<TimestampMs> expiry = expiry_of(segment);
+    if (!has_kept_one_ && expiry && log_.now >= *expiry) {
+      verdict.rule = RemoteRule::time;
+    } else if (!has_kept_one_ && excess_ && *excess_ > ByteCount{0} && *excess_ >= segment.size) {
+      verdict.rule = RemoteRule::size;
+    }
+    if (verdict.is_deleted()) {
+      log_start_ = std::max(log_start_, next(segment.last_offset));
+      return;
+    }
+    if (!log_.limits.deletes) {
+      verdict.hold = RemoteHold::policy;
+    } else if (log_.limits.retention_ms < DurationMs{0} && !excess_) {
+      verdict.hold = RemoteHold::unlimited;
+    } else {
+      verdict.hold = expiry && log_.now >= *expiry ? RemoteHold::after_older : RemoteHold::within_limits;
+    }
+    has_kept_one_ = true;
+    latest_expiry_ = std::max(latest_expiry_, expiry.value_or(kNever));
+    if (latest_expiry_ != kNever) verdict.expires_at = latest_expiry_;
+    if (std::int64_t missing = 0; excess_ && !__builtin_sub_overflow(segment.size.value, excess_->value, &missing)) {
+      verdict.expires_after = ByteCount{std::max<std::int64_t>(missing, 0)};
+    } else {
+      excess_.reset();  // The limit is so large that no later segment can reach it either.
+    }
+  }
+
+  std::optional<TimestampMs> expiry_of(const RemoteSegment& segment) const {
+    const DurationMs limit = log_.limits.retention_ms;
+    const TimestampMs newest = std::max(newest_time_of(segment), TimestampMs{0});
+    if (!log_.limits.deletes || limit < DurationMs{0} || limit >= kNever - newest) return std::nullopt;
+    return newest + limit + DurationMs{1};
+  }
+
+  static constexpr TimestampMs kNever{INT64_MAX};
+
+  const PartitionCatalog& catalog_;
+  const RetainedLog& log_;
+  Offset log_start_;
+  bool is_outdated_ = false;
+  // By how much the log exceeds retention.bytes without the segments that have been judged. Absent without that limit.
+  std::optional<ByteCount> excess_;
+  bool has_kept_one_ = false;
+  TimestampMs latest_expiry_{INT64_MIN};  // of the segments that stay
+};
+
+}  // namespace
+
+RetentionPlan plan_retention(const PartitionCatalog& catalog, const RetainedLog& log, std::size_t max_deletions) {
+  RemoteRetentionWalk walk(catalog, log);
+  std::vector<RemoteVerdict> deletions;
+  const auto consider = [&](const RemoteSegment& segment) {
+    if (RemoteVerdict verdict = walk.judge(segment); verdict.is_deleted()) deletions.push_back(std::move(verdict));
+  };
+  // The finished segments come first, so that deletions which keep failing cannot hold the log start back.
+  if (!walk.is_outdated()) {
+    catalog.visit_finished(Offset{0}, [&](const RemoteSegment& segment) {
+      if (deletions.size() < max_deletions) consider(segment);
+      return deletions.size() < max_deletions && !walk.has_kept_one();
+    });
+  }
+  if (walk.has_kept_one() && deletions.empty() && log.history.epochs().front().start_offset <= log.log_start) {
+    catalog.visit_finished_before(log.history.epochs().front().epoch, [&](const RemoteSegment& segment) {
+      consider(segment);
+      return deletions.size() < max_deletions;
+    });
+  }
+  catalog.visit_unfinished([&](const RemoteSegment& segment) {
+    if (deletions.size() < max_deletions) consider(segment);
+    return deletions.size() < max_deletions;
+  });
+  return {walk.log_start(), std::move(deletions)};
+}
+
+void explain_retention(const PartitionCatalog& catalog, const RetainedLog& log,
+                       const std::function<bool(const RemoteVerdict&)>& visit) {
+  RemoteRetentionWalk walk(catalog, log);
+  bool goes_on = true;
+  const auto judge = [&](const RemoteSegment& segment) { return goes_on = visit(walk.judge(segment)); };
+  catalog.visit_unfinished(judge);
+  if (goes_on) catalog.visit_finished(Offset{0}, judge);
+}
+
+std::string describe_reason(const RemoteVerdict& verdict, const RetainedLog& log) {
+  const storage::RetentionLimits& limits = log.limits;
+  switch (verdict.rule) {
+    case RemoteRule::none:
+      break;
+    case RemoteRule::unfinished_deletion:
+      return "its deletion has begun";
+    case RemoteRule::abandoned_copy:
+      return "its upload never finished, and other segments hold its records";
+    case RemoteRule::log_start:
+      return fmt::format("it ends below the log start offset {}", log.log_start);
+    case RemoteRule::time:
+      return fmt::format("its newest record, from {}, is older than retention.ms={} ({})",
+                         storage::describe_time(newest_time_of(verdict.segment)), limits.retention_ms,
+                         to_string(limits.retention_ms_source));
+    case RemoteRule::size:
+      return fmt::format("the partition holds retention.bytes={} ({}) without it", limits.retention_bytes,
+                         to_string(limits.retention_bytes_source));
+    case RemoteRule::old_epochs:
+      return "an unclean election abandoned its records";
+    case RemoteRule::switched_off:
+      return "tiering was switched off with remote.log.delete.on.disable=true";
+  }
+  switch (verdict.hold) {
+    case RemoteHold::none:
+    case RemoteHold::within_limits:
+      break;
+    case RemoteHold::unlimited:
+      return "neither retention.ms nor retention.bytes limits the topic";
+    case RemoteHold::policy:
+      return "cleanup.policy does not include delete";
+    case RemoteHold::after_older:
+      return "it has expired, but an older segment stays";
+    case RemoteHold::copying:
+      return "its upload has not finished";
+    case RemoteHold::other_history:
+      return "some of its records are not in this replica's history, so it stays until the log start has passed it";
+    case RemoteHold::newer_leader:
+      return "the catalog has a leader epoch that this replica does not know";
+  }
+  return fmt::format("it is within retention.ms={} and retention.bytes={}", limits.retention_ms,
+                     limits.retention_bytes);
+}
+
+const char* to_string(RemoteRule rule) {
+  switch (rule) {
+    case RemoteRule::none:
+      return "none";
+    case RemoteRule::unfinished_deletion:
+      return "unfinished_deletion";
+    case RemoteRule::abandoned_copy:
+      return "abandoned_copy";
+    case RemoteRule::log_start:
+      return "log_start";
+    case RemoteRule::time:
+      return "time";
+    case RemoteRule::size:
+      return "size";
+    case RemoteRule::old_epochs:
+      return "old_epochs";
+    case RemoteRule::switched_off:
+      return "switched_off";
+  }
+  return "";
+}
+
+const char* to_string(RemoteHold hold) {
+  switch (hold) {
+    case RemoteHold::none:
+      return "none";
+    case RemoteHold::unlimited:
+      return "unlimited";
+    case RemoteHold::policy:
+      return "policy";
+    case RemoteHold::within_limits:
+      return "within_limits";
+    case RemoteHold::after_older:
+      return "after_older";
+    case RemoteHold::copying:
+      return "copying";
+    case RemoteHold::other_history:
+      return "other_history";
+    case RemoteHold::newer_leader:
+      return "newer_leader";
+  }
+  return "";
+}
+
+}  // namespace cordwood::remote_log
