@@ -109,11 +109,7 @@ class RemoteRetentionWalk {
     has_kept_one_ = true;
     latest_expiry_ = std::max(latest_expiry_, expiry.value_or(kNever));
     if (latest_expiry_ != kNever) verdict.expires_at = latest_expiry_;
-    if (std::int64_t missing = 0; excess_ && !__builtin_sub_overflow(segment.size.value, excess_->value, &missing)) {
-      verdict.expires_after = ByteCount{std::max<std::int64_t>(missing, 0)};
-    } else {
-      excess_.reset();  // The limit is so large that no later segment can reach it either.
-    }
+    if (excess_) verdict.expires_after = std::max(segment.size - *excess_, ByteCount{0});
   }
 
   std::optional<TimestampMs> expiry_of(const RemoteSegment& segment) const {

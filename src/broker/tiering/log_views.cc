@@ -1,0 +1,25 @@
+#include "broker/tiering/log_views.h"
+
+#include "storage/log/partition_log.h"
+#include "storage/log/tiering/log_tiering.h"
+
+namespace cordwood::broker::tiering {
+
+// The end is read first, so that the epochs cover every offset before it.
+remote_log::LogHistory history_of(const storage::PartitionLog& log) {
+  const Offset end = log.log_end_offset();
+  return {log.epochs(), end};
+}
+
+// The log start is read last. Otherwise, epochs that it has just trimmed would seem to be lost.
+remote_log::RetainedLog retained_log_of(const storage::PartitionLog& log, TimestampMs now) {
+  const storage::LogConfig config = log.config();
+  return {.history = history_of(log),
+          .limits = remote_log::total_limits_of(config),
+          .log_start = log.log_start_offset(),
+          .local_only_size = log.tiering().local_only().bytes,
+          .now = now,
+          .is_switched_off = config.is_tiering_switched_off()};
+}
+
+}  // namespace cordwood::broker::tiering

@@ -1,0 +1,139 @@
+#include "broker/tiering/tasks/expirer.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "broker/tiering/log_views.h"
+#include "broker/tiering/tasks/segment_removal.h"
+
+namespace cordwood::broker::tiering {
+namespace {
+
+using remote_log::RemoteRule;
+
+// A follower learns the log start from one fetch, and reports it in the next.
+constexpr DurationMs kFollowerLogStartWait{500};
+
+// Whether the rule relies on the log start, which only followers can confirm.
+bool relies_on_log_start(RemoteRule rule) {
+  return rule != RemoteRule::unfinished_deletion && rule != RemoteRule::abandoned_copy;
+}
+
+}  // namespace
+
+Expirer::Expirer(const TaskContext& context, std::shared_ptr<TieredReplica> replica)
+    : PeriodicTask(context, fmt::format("delete remote segments of {} from {}", replica->id().name.to_string(),
+                                        context.store.location())),
+      replica_(std::move(replica)) {}
+
+void Expirer::run() {
+  if (is_cancelled() || context().catalog_log.needs_rewrite(replica_->id())) return finish();
+  context().control.offload(context().disk, replica_->lane(), keep_alive([this] { return select(); }),
+                            keep_alive([this](Result<Selection> selection) { on_selected(std::move(selection)); }));
+}
+
+void Expirer::on_selected(Result<Selection> selection) {
+  if (!selection || selection->segments.empty() || is_cancelled()) {
+    replica_->is_discarding_copies = false;
+    if (!selection) return finish(selection.error());
+    return selection->waits_for_followers ? finish_and_resume_after(kFollowerLogStartWait) : finish();
+  }
+  remove_segments(context(), std::move(selection->segments), stop_token(),
+                  keep_alive([this](const Result<void>& removed) {
+                    replica_->is_discarding_copies = false;
+                    if (!removed) return finish(removed);
+                    clear_failure();
+                    run();
+                  }));
+}
+
+Result<Expirer::Selection> Expirer::select() {
+  storage::PartitionLog& log = replica_->log();
+  // The size of the log depends on the highest remote offset. Without it, copied segments would count twice.
+  TRY(replica_->update_log(context().catalog));
+  const storage::LogConfig config = log.config();
+  const bool may_delete = config.remote_storage_enable || config.is_tiering_switched_off();
+  if (!may_delete || !replica_->leads() || log.tiering().lacks_remote_epochs()) return Selection{};
+  TRY(restore_log_start());
+
+  const remote_log::RetainedLog retained = retained_log_of(log, context().env.clock.now());
+  // The log moves its start by itself when tiering is switched off.
+  if (retained.is_switched_off && retained.log_start < log.tiering().local_start_offset()) return Selection{};
+  remote_log::RetentionPlan plan;
+  context().catalog.query(replica_->id(), [&](const remote_log::PartitionCatalog& segments) {
+    plan = plan_retention(segments, retained, kMaxSegmentsPerWrite);
+  });
+  if (plan.deletions.empty()) return Selection{};
+  // A new leader's high watermark may not have reached the segments yet.
+  if (plan.log_start > log.high_watermark()) return Selection{.waits_for_followers = true};
+  TRY(advance_log_start(plan.log_start));
+  for (const remote_log::RemoteVerdict& verdict : plan.deletions) {
+    if (verdict.rule != RemoteRule::time && verdict.rule != RemoteRule::size) continue;
+    context().env.logger.info("Retention expired {}: {}", describe(verdict.segment), describe_reason(verdict, retained));
+  }
+  Selection selection = take_allowed(plan, retained);
+  const auto is_unfinished = [](const remote_log::RemoteSegment& segment) {
+    return segment.state == remote_log::SegmentState::delete_started;
+  };
+  if (!std::ranges::all_of(selection.segments, is_unfinished)) {
+    TRY(context().logs.save_log_start(log));
+    replica_->is_discarding_copies = retained.is_switched_off;
+  }
+  return selection;
+}
+
+Expirer::Selection Expirer::take_allowed(const remote_log::RetentionPlan& plan,
+                                         const remote_log::RetainedLog& log) const {
+  const std::optional<Offset> replicated = replica_->replicated_log_start();
+  Selection selection;
+  for (const remote_log::RemoteVerdict& verdict : plan.deletions) {
+    const Offset needed = std::min(plan.log_start, next(verdict.segment.last_offset));
+    if (relies_on_log_start(verdict.rule) && (!replicated || *replicated < needed)) {
+      selection.waits_for_followers = true;
+      continue;
+    }
+    if (verdict.rule != RemoteRule::time && verdict.rule != RemoteRule::size &&
+        verdict.rule != RemoteRule::unfinished_deletion) {
+      context().env.logger.info("Deleting {}: {}", describe(verdict.segment), describe_reason(verdict, log));
+    }
+    selection.segments.push_back(verdict.segment);
+  }
+  return selection;
+}
+
+// An earlier leader may have deleted segments without this replica learning the log start.
+Result<void> Expirer::restore_log_start() {
+  const storage::PartitionLog& log = replica_->log();
+  const Offset log_start = log.log_start_offset();
+  const Offset local_start = log.tiering().local_start_offset();
+  if (log_start >= local_start) return {};
+  const remote_log::LogHistory history = history_of(log);
+  Offset start = log_start;
+  Offset first_copied = log_start;
+  context().catalog.query(replica_->id(), [&](const remote_log::PartitionCatalog& segments) {
+    start = segments.retained_start(history, log_start, local_start);
+    const std::optional<remote_log::FoundSegment> first = segments.find_next(history, start);
+    first_copied = std::min(local_start, first ? first->segment.base_offset : local_start);
+  });
+  if (start < first_copied && !std::exchange(has_warned_of_gap_, true)) {
+    context().env.logger.error(
+        "{} lists no remote segment for offsets {} to {} of {}, so fetching them fails. Restore that topic, recover "
+        "the records with `cordwood import`, or give them up with kafka-delete-records",
+        remote_log::kMetadataTopic, start, first_copied - OffsetDelta{1}, replica_->id().name.to_string());
+  }
+  return advance_log_start(std::min(start, log.high_watermark()));
+}
+
+Result<void> Expirer::advance_log_start(Offset to) const {
+  storage::PartitionLog& log = replica_->log();
+  if (to <= log.log_start_offset()) return {};
+  Result<void> advanced = log.advance_log_start(to);
+  if (!advanced) context().log_failures.report(log, advanced.error());
+  replica_->partition().wake_all();
+  return advanced;
+}
+
+}  // namespace cordwood::broker::tiering

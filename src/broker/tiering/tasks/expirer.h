@@ -1,0 +1,39 @@
+// The leader's task that applies remote retention (remote_log/catalog/remote_retention.h).
+//
+// A segment is deleted only when the log start has passed it on this broker's disk and on every in-sync replica. The
+// next leader therefore needs none that is deleted, and a deposed leader, which no follower fetches from, deletes none.
+// Thread safety: as PeriodicTask.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "broker/tiering/tasks/periodic_task.h"
+#include "broker/tiering/tasks/tiered_replica.h"
+#include "remote_log/catalog/remote_retention.h"
+
+namespace cordwood::broker::tiering {
+
+class Expirer final : public PeriodicTask {
+ public:
+  Expirer(const TaskContext& context, std::shared_ptr<TieredReplica> replica);
+
+ private:
+  struct Selection {
+    std::vector<remote_log::RemoteSegment> segments;
+    bool waits_for_followers = false;
+  };
+
+  void run() override;
+  void on_selected(Result<Selection> selection);
+  // These run on the replica's lane.
+  Result<Selection> select();
+  Result<void> restore_log_start();
+  Result<void> advance_log_start(Offset to) const;
+  Selection take_allowed(const remote_log::RetentionPlan& plan, const remote_log::RetainedLog& log) const;
+
+  const std::shared_ptr<TieredReplica> replica_;
+  bool has_warned_of_gap_ = false;
+};
+
+}  // namespace cordwood::broker::tiering
