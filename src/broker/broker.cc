@@ -14,6 +14,7 @@
 #include "broker/common/advertised_address.h"
 #include "broker/common/service_environment.h"
 #include "broker/common/worker_executor.h"
+#include "broker/configs/tiering/remote_store_settings.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/fetch/service.h"
 #include "broker/groups/coordinator.h"
@@ -35,15 +36,34 @@
 #include "broker/share_fetch/manager.h"
 #include "broker/share_state/coordinator.h"
 #include "broker/telemetry/client_metrics.h"
+#include "broker/tiering/metadata/metadata_topic.h"
+#include "broker/tiering/remote_log_manager.h"
 #include "broker/transactions/coordinator.h"
 #include "broker/transactions/producer_ids.h"
 #include "protocol/header.h"
+#include "remote_log/settings/open_store.h"
 
 namespace cordwood::broker {
 namespace {
 
 // The default of Kafka's num.io.threads.
 constexpr std::size_t kMaxIoThreads = 8;
+
+// Returns null if remote storage is off.
+Result<std::unique_ptr<remote_log::SegmentStore>> open_remote_store(const storage::LogEnvironment& environment,
+                                                                    const Config& config,
+                                                                    const metadata::Image* stored_image,
+                                                                    const Broker::StartOptions& options) {
+  if (!config.remote_log.is_enabled) return std::unique_ptr<remote_log::SegmentStore>();
+  // The stored image of a cluster member may be outdated.
+  if (stored_image != nullptr && !config.is_cluster_member) TRY(tiering::check_metadata_topic(config, *stored_image));
+  const std::optional<remote_log::StoreSettings> settings = TRY(configs::remote_store_settings(config));
+  if (!settings) return std::unique_ptr<remote_log::SegmentStore>();
+  return remote_log::open_segment_store(
+      *settings,
+      {environment.fs, environment.clock, environment.random, environment.logger, environment.memory->remote_uploads()},
+      remote_log::StoreAccess::read_write, options.object_store);
+}
 
 }  // namespace
 
@@ -74,9 +94,11 @@ Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environmen
   broker->start_executors(options);
   // Before the logs, so that an unusable key store leaves the directories untouched.
   TRY(broker->open_security(options, stored_image.get()));
+  auto remote_store = TRY(open_remote_store(environment, broker->config_, stored_image.get(), options));
   stored_image.reset();
   TRY(broker->open_role(options));
   broker->create_partitions();
+  if (remote_store) broker->create_remote_logs(std::move(remote_store), options);
   broker->create_services();
   TRY(broker->role_->start(std::move(options)));
   return broker;
@@ -141,28 +163,39 @@ void Broker::create_partitions() {
                                               : std::make_unique<storage::GroupCommit>();
   flusher_ = std::make_unique<PartitionFlusher>(*group_commit_, *log_failures_);
   log_mover_ = role_->make_log_mover();
+  topic_creator_ = std::make_unique<TopicCreator>(*service_environment_, *cluster_role_);
+}
+
+void Broker::create_remote_logs(std::unique_ptr<remote_log::SegmentStore> store, const StartOptions& options) {
+  remote_logs_ = std::make_unique<tiering::RemoteLogManager>(
+      tiering::RemoteLogManager::Dependencies{*service_environment_, *cluster_role_, *partitions_, *logs_, *flusher_,
+                                              *log_failures_, *topic_creator_},
+      tiering::RemoteLogManager::Runners{shared_executor_ != nullptr ? shared_executor_ : options.io_executor,
+                                         options.remote_executor},
+      std::move(store));
 }
 
 // Each service gets only parts that were created before it.
 void Broker::create_services() {
   const ServiceEnvironment& env = *service_environment_;
   ClusterRole& role = *cluster_role_;
+  tiering::RemoteReads* const remote_reads = remote_logs_ ? &remote_logs_->reads() : nullptr;
   fetch_sessions_ = std::make_unique<FetchSessionCache>(
       static_cast<std::size_t>(std::max(0, config_.max_incremental_fetch_session_cache_slots)), random(), clock());
   fetch_sessions_->limit_memory({memory().sessions().value / 8 * 3});
   request_limiter_ = std::make_unique<RequestLimiter>(env);
   delayed_operations_ = std::make_unique<DelayedOperations>();
   fetches_ = std::make_unique<FetchService>(FetchDependencies{env, role, *locator_, *log_failures_, *delayed_operations_,
-                                                              *fetch_sessions_, security_->quotas(), *request_worker_});
+                                                              *fetch_sessions_, security_->quotas(), *request_worker_,
+                                                              remote_reads});
   producer_ids_ = std::make_unique<ProducerIdAllocator>(
       [this](std::function<void(Result<ProducerIdAllocator::Block>)> done) { role_->allocate_producer_ids(std::move(done)); });
-  topic_creator_ = std::make_unique<TopicCreator>(env, role);
   client_metrics_ = std::make_shared<telemetry::ClientMetrics>(env);
   share_coordinator_ =
       std::make_shared<share_state::Coordinator>(env, role, *partitions_, *flusher_, *log_failures_, *topic_creator_);
   share_partitions_ = std::make_shared<share_fetch::Manager>(share_fetch::Dependencies{
       env, role, *partitions_, *log_failures_, *share_coordinator_, *delayed_operations_, security_->quotas(), *locator_,
-      *request_worker_});
+      *request_worker_, remote_reads});
   groups_ = std::make_unique<groups::Coordinator>(env, role, *partitions_, *flusher_, *share_coordinator_);
   marker_channel_ = std::make_shared<LocalMarkerChannel>(
       env, *partitions_, *flusher_, *log_failures_,
@@ -173,6 +206,7 @@ void Broker::create_services() {
   produce_context_ =
       std::make_unique<ProduceContext>(env, role, *locator_, *log_failures_, *flusher_, *delayed_operations_, *transactions_,
                                        *request_worker_, max_whole_batch_on_loop(memory().total(), loops));
+  if (remote_logs_) produce_context_->remote_tier = &remote_logs_->remote_tier();
 }
 
 bool Broker::verifies_transactions() const { return transactions_->is_enabled(); }
@@ -212,6 +246,7 @@ void Broker::hand_over(std::function<void()> done) { role_->hand_over(std::move(
 // Disk work that has begun ends first, so that its requests get their results rather than an error.
 void Broker::stop_disk_work() {
   if (role_) role_->stop();
+  if (remote_logs_) remote_logs_->stop();
   if (security_) security_->stop();
   if (request_worker_) request_worker_->stop();
   if (timer_thread_) timer_thread_->stop();

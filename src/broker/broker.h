@@ -36,6 +36,7 @@ class Network;
 }
 namespace remote_log {
 class ObjectStore;
+class SegmentStore;
 }
 }
 
@@ -249,6 +250,7 @@ class Broker {
   void start_executors(const StartOptions& options);
   Result<void> open_role(const StartOptions& options);
   void create_partitions();
+  void create_remote_logs(std::unique_ptr<remote_log::SegmentStore> store, const StartOptions& options);
   void create_services();
   void stop_disk_work();
   void notice_failed_directories();
@@ -270,6 +272,7 @@ class Broker {
   std::shared_ptr<Security> security_;
   std::unique_ptr<storage::LogManager> logs_;
   std::unique_ptr<ServiceEnvironment> service_environment_;
+  std::unique_ptr<tiering::RemoteLogManager> remote_logs_;  // outlives the fetchers and the healer of role_
   std::unique_ptr<Role> role_;
   SingleNode* single_node_ = nullptr;  // role_ is one of these two
   ClusterMember* member_ = nullptr;
@@ -281,7 +284,6 @@ class Broker {
   std::unique_ptr<storage::GroupCommit> group_commit_;
   std::unique_ptr<PartitionFlusher> flusher_;
   std::unique_ptr<TopicCreator> topic_creator_;
-  std::shared_ptr<tiering::RemoteLogManager> remote_logs_;
   std::unique_ptr<FetchSessionCache> fetch_sessions_;
   std::unique_ptr<ProducerIdAllocator> producer_ids_;
   std::unique_ptr<RequestLimiter> request_limiter_;

@@ -1,10 +1,13 @@
 #include "broker/broker_testing.h"
 
+#include <atomic>
 #include <chrono>
 #include <future>
 #include <stdexcept>
+#include <thread>
 
 #include "base/io_pool.h"
+#include "broker/tiering/remote_log_manager.h"
 #include "protocol/messages/create_topics.h"
 #include "protocol/messages/produce.h"
 #include "record/builder.h"
@@ -27,9 +30,26 @@ Config TestBroker::test_config() {
   return config;
 }
 
+Config TestBroker::tiered_config() {
+  return tiered_config_with({});
+}
+
+Config TestBroker::tiered_config_with(std::vector<std::pair<std::string, std::string>> settings) {
+  settings.insert(settings.begin(), {{"log.dirs", "/data"},
+                                     {"offsets.topic.num.partitions", "1"},
+                                     {"group.initial.rebalance.delay.ms", "0"},
+                                     {"cordwood.remote.storage", "file:///remote"},
+                                     {"rlmm.config.remote.log.metadata.topic.num.partitions", "1"}});
+  MemoryLogger ignored;
+  Result<Config> config = Config::from_properties(settings, ignored);
+  if (!config) fail_test(config.error().message());
+  return *std::move(config);
+}
+
 TestBroker::TestBroker(Config config) : config_(std::move(config)), files_(std::make_unique<io::MemFileSystem>(&clock_)) {
   first_ = connect();
   start_options.io_executor = &loop_;
+  start_options.remote_executor = &loop_;
   start();
 }
 
@@ -62,6 +82,32 @@ void TestBroker::wait_for_background() {
   if (reached->get_future().wait_for(std::chrono::seconds(60)) != std::future_status::ready) {
     fail_test("the background thread is stuck");
   }
+}
+
+// The controller and the flushes of the catalog have threads of their own.
+void TestBroker::step_until(const std::function<bool()>& is_done) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
+  while (!is_done()) {
+    if (std::chrono::steady_clock::now() > deadline) fail_test("the condition does not come true");
+    if (loop_.run_ready() == 0) std::this_thread::sleep_for(std::chrono::microseconds(200));
+  }
+}
+
+void TestBroker::run_remote_tasks() {
+  // Retention in the second round sees the copies of the first.
+  for (int round = 0; round < 2; ++round) {
+    const auto is_done = std::make_shared<std::atomic<bool>>(false);
+    broker_->remote_logs()->run_now([is_done] { *is_done = true; });
+    step_until([is_done] { return is_done->load(); });
+  }
+}
+
+void TestBroker::tier(const std::string& topic, std::int32_t partition) {
+  const std::shared_ptr<storage::PartitionLog> log = broker_->logs().find({topic, {partition}});
+  if (!log) fail_test("there is no log of " + topic);
+  if (const Result<void> rolled = log->roll(); !rolled) fail_test(rolled.error().message());
+  run_remote_tasks();
+  if (const auto applied = log->apply_retention(clock_.now()); !applied) fail_test(applied.error().message());
 }
 
 void TestBroker::restart() {

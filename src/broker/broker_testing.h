@@ -16,6 +16,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -83,6 +84,7 @@ class TestBroker {
   // The same with remote storage in the directory "/remote" of files(), and one partition of __remote_log_metadata.
   // The pools that call the store run on the loop, unless start_options.remote_executor is set.
   static Config tiered_config();
+  static Config tiered_config_with(std::vector<std::pair<std::string, std::string>> settings);
 
   Broker& operator*() { return *broker_; }
   Broker* operator->() { return broker_.get(); }
@@ -116,6 +118,8 @@ class TestBroker {
   void advance(DurationMs by);
   // Runs what is ready on the loop.
   void step() { loop_.run_ready(); }
+  // Steps the loop until `is_done`, for results that other threads contribute to.
+  void step_until(const std::function<bool()>& is_done);
   // Returns once the background thread has done all that was posted or due.
   void wait_for_background();
   // Returns once the catalogs have loaded, and all that can be copied or deleted remotely has been, or has failed.

@@ -55,6 +55,13 @@ protocol::CreateTopicsRequest::Topic automatic_topic(const Config& config, const
     set("min.insync.replicas", std::to_string(share_state_topic_setting(config, "min.isr")));
     set("segment.bytes", std::to_string(share_state_topic_setting(config, "segment.bytes")));
     set("retention.ms", "-1");
+  } else if (name == kRemoteLogMetadataTopic && config.remote_log.is_enabled) {
+    topic.num_partitions = config.remote_log.metadata_topic_num_partitions;
+    topic.replication_factor = config.remote_log.metadata_topic_replication_factor;
+    set("cleanup.policy", "delete");
+    set("min.insync.replicas", std::to_string(config.remote_log.metadata_topic_min_isr));
+    set("remote.storage.enable", "false");
+    set("retention.ms", std::to_string(config.remote_log.metadata_topic_retention_ms.value));
   }
   return topic;
 }

@@ -109,9 +109,9 @@ void ClusterMember::create_healer() {
                         network_,
                         [this] { return observer_->image(); },
                         [&config](const metadata::Image& image, const std::string& topic) {
-                          return configs::make_log_config(config, image,
-                                                          image.config({metadata::ResourceType::topic, topic}));
-                        }};
+                          return configs::make_log_config(config, image, topic);
+                        },
+                        remote_tier_of(broker())};
   ReplicaHealer::Hooks hooks;
   hooks.post = [this](std::function<void(const metadata::Image&)> task) {
     observer_->run_between_changes([this, task = std::move(task)](const metadata::Image& image) {
@@ -120,6 +120,7 @@ void ClusterMember::create_healer() {
   };
   hooks.on_changed = [this](const TopicPartition& partition, const metadata::Image& image) {
     offer_log_to_coordinators(partition, image);
+    offer_log_to_tiering(partition);
     // Thousands of replicas may change at once, and the report costs as much as they are many.
     if (std::exchange(is_replication_update_due_, true)) return;
     observer_->run_between_changes([this](const metadata::Image&) {
@@ -234,6 +235,7 @@ void ClusterMember::log_loaded_late(const TopicPartition& partition) {
     if (has_failed_) return;
     broker().partitions().log_loaded(partition, image);
     offer_log_to_coordinators(partition, image);
+    offer_log_to_tiering(partition);
     notice_failed_directories();
     update_replication(observer_->image());
     control_loop_->post([this, partition] { assigner_.check(partition); });

@@ -3,7 +3,13 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "broker/tiering/remote_log_manager.h"
+
 namespace cordwood::broker {
+
+RemoteTier* remote_tier_of(const Broker& broker) {
+  return broker.remote_logs() != nullptr ? &broker.remote_logs()->remote_tier() : nullptr;
+}
 
 FetcherContext fetcher_context_of(Broker& broker) {
   // Each fetcher holds one response at a time, and each leader has its own fetchers.
@@ -20,7 +26,8 @@ FetcherContext fetcher_context_of(Broker& broker) {
           .log_failed = [&broker](const storage::PartitionLog& log, const Error& why) { broker.log_failed(log, why); },
           .timers = broker.control_loop(),
           .fs = broker.environment().fs,
-          .max_response_bytes = {std::max<std::int64_t>(per_fetcher, 1 * MiB)}};
+          .max_response_bytes = {std::max<std::int64_t>(per_fetcher, 1 * MiB)},
+          .remote_tier = remote_tier_of(broker)};
 }
 
 }  // namespace cordwood::broker

@@ -6,6 +6,9 @@
 
 namespace cordwood::broker {
 
+// Null unless remote storage is configured.
+RemoteTier* remote_tier_of(const Broker& broker);
+
 // The broker's network, logs, partitions and replication quotas must exist.
 FetcherContext fetcher_context_of(Broker& broker);
 

@@ -19,6 +19,7 @@
 #include "broker/metadata/topic_name.h"
 #include "broker/share_fetch/manager.h"
 #include "broker/share_state/coordinator.h"
+#include "broker/tiering/remote_log_manager.h"
 #include "broker/transactions/coordinator.h"
 
 namespace cordwood::broker {
@@ -38,7 +39,7 @@ class LogConfigCache {
     const MutexLock lock(mu_);
     const auto [entry, is_new] = resolved_.try_emplace(overrides);
     if (is_new) entry->second = configs::make_log_config(config_, *image_, overrides);
-    return entry->second;
+    return configs::with_internal_topic_rules(entry->second, topic);
   }
 
  private:
@@ -80,6 +81,7 @@ void Role::apply_dynamic_settings(const metadata::Image& before, const metadata:
 
 void Role::apply_to_partitions(const metadata::ImageChange& change) const {
   broker_.partitions().apply(change);
+  if (broker_.remote_logs() != nullptr) broker_.remote_logs()->apply(change);
   broker_.logs().cleaner().reconfigure(configs::make_cleaner_options(broker_.config(), *change.after));
 }
 
@@ -102,10 +104,10 @@ storage::LogManager::LoadCallbacks Role::load_callbacks(const std::shared_ptr<co
   callbacks.claim = [&config, image](const TopicPartition& partition, std::optional<Uuid> topic_id, Uuid) {
     return claim_of(*image, config.node_id, partition, topic_id);
   };
-  // Groups and transactions wait for these logs.
+  // Groups, transactions and remote reads wait for these logs.
   callbacks.is_urgent = [](const TopicPartition& partition) {
     return partition.topic == metadata::kConsumerOffsets || partition.topic == metadata::kTransactionState ||
-           partition.topic == metadata::kShareGroupState;
+           partition.topic == metadata::kShareGroupState || partition.topic == kRemoteLogMetadataTopic;
   };
   callbacks.progress = std::move(options.progress);
   callbacks.stop_requested = std::move(options.stop_requested);
@@ -126,10 +128,15 @@ void Role::offer_log_to_coordinators(const TopicPartition& partition, const meta
   if (partition.topic == metadata::kShareGroupState) broker_.share_coordinator().follow(image);
 }
 
+void Role::offer_log_to_tiering(const TopicPartition& partition) const {
+  if (broker_.remote_logs() != nullptr) broker_.remote_logs()->on_replica_changed(partition);
+}
+
 void Role::start_log_upkeep() const {
   storage::LogManager& logs = broker_.logs();
   logs.start_background(broker_.background(), broker_.group_commit_.get());
   broker_.log_mover().go_on(logs.unfinished_moves());
+  if (broker_.remote_logs() != nullptr) broker_.remote_logs()->start();
   refill_start_reserve();
   logs.cleaner().reconfigure(configs::make_cleaner_options(broker_.config(), *broker_.image()));
   // Produce requests come first, so the cleaner gets the time that is left.

@@ -78,7 +78,9 @@ class Role {
   Result<void> start_coordinators() const;
   // Lets the coordinators load a partition whose log opened after they had started.
   void offer_log_to_coordinators(const TopicPartition& partition, const metadata::Image& image) const;
-  // Starts flushing, retention, compaction and moves, and watches for failed directories.
+  // Tells tiered storage that the partition has entered or left the table without a change of the metadata.
+  void offer_log_to_tiering(const TopicPartition& partition) const;
+  // Starts flushing, retention, compaction, tiering and moves, and watches for failed directories.
   void start_log_upkeep() const;
   void notice_failed_directories() const;
   // Closes the partition logs and writes .kafka_cleanshutdown. The metadata log must be closed.

@@ -94,6 +94,7 @@ void SingleNode::log_loaded_late(const TopicPartition& partition) {
   controller_->run_between_changes([this, partition](const metadata::Image& image) {
     broker().partitions().log_loaded(partition, image);
     if (coordinators_follow_) offer_log_to_coordinators(partition, image);
+    offer_log_to_tiering(partition);
     notice_failed_directories();
   });
 }

@@ -23,6 +23,9 @@ constexpr std::size_t kMaxAutoCreationWarnings = 5;  // in each interval
 std::string_view replication_advice(const std::string& topic) {
   if (topic == metadata::kConsumerOffsets) return " Set offsets.topic.replication.factor=1 and restart.";
   if (topic == metadata::kTransactionState) return " Set transaction.state.log.replication.factor=1 and restart.";
+  if (topic == kRemoteLogMetadataTopic) {
+    return " Set rlmm.config.remote.log.metadata.topic.replication.factor=1 and restart.";
+  }
   return "";
 }
 

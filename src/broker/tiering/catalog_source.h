@@ -13,8 +13,7 @@ namespace cordwood::broker::tiering {
 
 enum class CatalogState : std::uint8_t {
   ready,
-  // The replay has not caught up since this broker became the partition's leader or follower, or the broker has no
-  // replica of it. Clients get REPLICA_NOT_AVAILABLE.
+  // The replay has not caught up since the broker started. Clients get REPLICA_NOT_AVAILABLE.
   loading,
   // __remote_log_metadata cannot be used until an operator repairs it. The log and the status have the reason.
   unavailable,

@@ -10,26 +10,68 @@
 #include <vector>
 
 #include "broker/tiering/catalog_source.h"
+#include "broker/tiering/log_views.h"
 #include "broker/tiering/tiering_status.h"
-#include "remote_log/catalog/log_history.h"
-#include "remote_log/catalog/remote_retention.h"
 #include "remote_log/layouts/segment_store.h"
 
-namespace cordwood::storage {
-class PartitionLog;
+namespace cordwood {
+class Executor;
 }
+namespace cordwood::storage {
+class LogManager;
+}
+
+namespace cordwood::broker {
+
+class ClusterRole;
+class LogFailures;
+class PartitionFlusher;
+class PartitionTable;
+class RemoteTier;
+class TopicCreator;
+struct ServiceEnvironment;
+namespace metadata {
+struct ImageChange;
+}
+
+}  // namespace cordwood::broker
 
 namespace cordwood::broker::tiering {
 
-// These two take the log's short locks only, so an event loop may call them.
-remote_log::LogHistory history_of(const storage::PartitionLog& log);
-// The input of the remote retention rule, as the leader's task builds it.
-remote_log::RetainedLog retained_log_of(const storage::PartitionLog& log, TimestampMs now);
+class RemoteReads;
 
 class RemoteLogManager {
  public:
-  ~RemoteLogManager();
+  // All must stay valid until stop() has returned.
+  struct Dependencies {
+    const ServiceEnvironment& env;
+    const ClusterRole& role;
+    const PartitionTable& partitions;
+    storage::LogManager& logs;
+    PartitionFlusher& flusher;
+    LogFailures& log_failures;
+    TopicCreator& topic_creator;
+  };
+  // Each takes the place of threads if it is set.
+  struct Runners {
+    Executor* local = nullptr;  // for the control thread and the work on local logs
+    Executor* store = nullptr;  // for the calls to the store
+  };
 
+  RemoteLogManager(const Dependencies& deps, Runners runners, std::unique_ptr<remote_log::SegmentStore> store);
+  ~RemoteLogManager();  // calls stop()
+
+  // Call it when the logs have loaded.
+  void start();
+  // Call these two on the metadata thread, after the PartitionTable has changed.
+  void apply(const metadata::ImageChange& change);
+  void on_replica_changed(const TopicPartition& partition);
+  // Interrupts the calls to the store, and returns when no task runs. The role's control loop must have stopped.
+  // Idempotent.
+  void stop();
+
+  RemoteReads& reads() const;
+  RemoteTier& remote_tier() const;
   const CatalogSource& catalogs() const;
   // Its calls block. See remote_log/stores/object_store.h for where they may run.
   remote_log::SegmentStore& store() const;
@@ -39,7 +81,8 @@ class RemoteLogManager {
   std::vector<TieringStatus> statuses() const;
 
   // Runs the tasks of all partitions without waiting for their interval or their backoff. `done` may be empty. It runs
-  // on any thread, once each task has run out of work or has failed, or never if the broker stops first.
+  // on any thread, once the catalogs have loaded and each task has run out of work or has failed. It does not run if
+  // the broker stops first.
   void run_now(std::function<void()> done = nullptr);
 
  private:

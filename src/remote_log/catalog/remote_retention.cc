@@ -43,10 +43,12 @@ class RemoteRetentionWalk {
     return verdict;
   }
 
-  // The history must reach back to the log start. Otherwise it has lost epochs, and proves nothing.
-  bool has_only_old_epochs(const RemoteSegment& segment) const {
+  // The epoch before which no segment is needed. A history that does not reach back to the log start has lost epochs,
+  // and a log that starts at 0 may replace one that was lost with its disk. Neither proves anything.
+  std::optional<LeaderEpoch> oldest_needed_epoch() const {
     const storage::EpochEntry& oldest = log_.history.epochs().front();
-    return oldest.start_offset <= log_.log_start && last_epoch_of(segment) < oldest.epoch;
+    if (log_.log_start == Offset{0} || oldest.start_offset > log_.log_start) return std::nullopt;
+    return oldest.epoch;
   }
 
  private:
@@ -58,7 +60,7 @@ class RemoteRetentionWalk {
   RemoteRule rule_for_useless(const RemoteSegment& segment) const {
     if (log_.is_switched_off) return RemoteRule::switched_off;
     if (segment.last_offset < log_.log_start) return RemoteRule::log_start;
-    return has_only_old_epochs(segment) ? RemoteRule::old_epochs : RemoteRule::none;
+    return last_epoch_of(segment) < oldest_needed_epoch() ? RemoteRule::old_epochs : RemoteRule::none;
   }
 
   // Its writer may still finish it, and a replica may then count on it. So other copies must hold its records.
@@ -133,6 +135,11 @@ class RemoteRetentionWalk {
 
 }  // namespace
 
+storage::RetentionLimits total_limits_of(storage::LogConfig config) {
+  config.remote_storage_enable = false;
+  return storage::RetentionLimits::of(config);
+}
+
 RetentionPlan plan_retention(const PartitionCatalog& catalog, const RetainedLog& log, std::size_t max_deletions) {
   RemoteRetentionWalk walk(catalog, log);
   std::vector<RemoteVerdict> deletions;
@@ -146,8 +153,8 @@ RetentionPlan plan_retention(const PartitionCatalog& catalog, const RetainedLog&
       return deletions.size() < max_deletions && !walk.has_kept_one();
     });
   }
-  if (walk.has_kept_one() && deletions.empty() && log.history.epochs().front().start_offset <= log.log_start) {
-    catalog.visit_finished_before(log.history.epochs().front().epoch, [&](const RemoteSegment& segment) {
+  if (walk.has_kept_one() && deletions.empty() && walk.oldest_needed_epoch()) {
+    catalog.visit_finished_before(*walk.oldest_needed_epoch(), [&](const RemoteSegment& segment) {
       consider(segment);
       return deletions.size() < max_deletions;
     });

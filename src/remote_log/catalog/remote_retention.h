@@ -55,6 +55,9 @@ struct RetainedLog {
   bool is_switched_off = false;  // the log start must have been raised to the local start
 };
 
+// The limits for RetainedLog.
+storage::RetentionLimits total_limits_of(storage::LogConfig config);
+
 struct RemoteVerdict {
   RemoteSegment segment;
   RemoteRule rule = RemoteRule::none;

@@ -290,7 +290,7 @@ void CatalogLog::fail(PartitionId id, const Error& error) {
   const bool needs_operator = error.code != Errc::io && error.code != Errc::closed && error.code != Errc::out_of_range;
   deps_.catalog.set_problem(id, ReplayedCatalog::Problem{{error.message(), deps_.env.clock.now()}, needs_operator});
   if (needs_operator || duration >= to_ns(kQuietShardFailure)) failures_.failed(reading_of(id), error);
-  if (duration >= to_ns(deps_.env.config.remote_log.metadata_consume_wait_ms)) fail_writes(id, error);
+  if (duration >= to_ns(deps_.env.config.request_timeout_ms)) fail_writes(id, error);
 }
 
 void CatalogLog::recover(PartitionId id) {

@@ -31,8 +31,6 @@ class LocalShards final : public ShardAccess {
   void find_offset(const ShardAddress& address, ShardBound bound, OffsetDone done) override;
   // Takes exactly one read, and waits without a timeout.
   void fetch(std::vector<ShardRead> reads, FetchDone done) override;
-  // Call it after the control thread has stopped.
-  void stop() { waits_.stop(); }
 
  private:
   Result<std::shared_ptr<Partition>> find_led(const ShardAddress& address) const;
