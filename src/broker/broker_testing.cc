@@ -4,7 +4,6 @@
 #include <chrono>
 #include <future>
 #include <stdexcept>
-#include <thread>
 
 #include "base/io_pool.h"
 #include "broker/tiering/remote_log_manager.h"
@@ -86,10 +85,13 @@ void TestBroker::wait_for_background() {
 
 // The controller and the flushes of the catalog have threads of their own.
 void TestBroker::step_until(const std::function<bool()>& is_done) {
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(60);
-  while (!is_done()) {
-    if (std::chrono::steady_clock::now() > deadline) fail_test("the condition does not come true");
-    if (loop_.run_ready() == 0) std::this_thread::sleep_for(std::chrono::microseconds(200));
+  constexpr int kMaxIdleRounds = 300'000;
+  std::promise<void> never;
+  const std::future<void> pause = never.get_future();
+  for (int idle_rounds = 0; !is_done();) {
+    if (loop_.run_ready() > 0) continue;
+    if (++idle_rounds == kMaxIdleRounds) fail_test("the condition does not come true");
+    pause.wait_for(std::chrono::microseconds(200));
   }
 }
 

@@ -60,7 +60,9 @@ def test_a_real_client_reads_what_is_only_remote(node, stored):
 
 def test_the_metadata_topic_has_kafkas_settings(node):
     remote_topic(node, 1)
-    described = harness.cordwood("topics", "--bootstrap-server", node.address(), "--describe", "--topic", METADATA_TOPIC)
+    described = harness.cordwood(
+        "topics", "--bootstrap-server", node.address(), "--describe", "--topic", METADATA_TOPIC
+    )
     assert f"PartitionCount: {tiered.METADATA_PARTITIONS}" in described.stdout
     configs = set(re.search(r"Configs: (\S+)", described.stdout)[1].split(","))
     assert {"cleanup.policy=delete", "retention.ms=-1", "remote.storage.enable=false"} <= configs

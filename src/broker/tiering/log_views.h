@@ -1,4 +1,5 @@
-// A local log as the rules of the catalog see it. These take only the log's short locks, so an event loop may call them.
+// A local log as the rules of the catalog see it. These take only the log's short locks, so an event loop may call
+// them.
 #pragma once
 
 #include "base/types.h"

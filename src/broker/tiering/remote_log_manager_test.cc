@@ -77,7 +77,8 @@ class RemoteLogManagerTest : public testing::Test {
   std::size_t stored_segments() const { return store.segments->list(std::nullopt, {})->size(); }
 
   std::int64_t lines_with(std::string_view part) {
-    return std::ranges::count_if(broker->logger().lines(), [&](const std::string& line) { return line.contains(part); });
+    return std::ranges::count_if(broker->logger().lines(),
+                                 [&](const std::string& line) { return line.contains(part); });
   }
 
   remote_log::TestStore store;
@@ -200,7 +201,8 @@ TEST_F(RemoteLogManagerTest, RetentionMakesTheLogStartDurableBeforeItDeletes) {
   store.faults->set_hook([&](StoreCall call, const std::string&, const std::stop_token&) {
     if (call != StoreCall::remove) return;
     const auto disk = broker->files().crash_clone(1);
-    EXPECT_EQ(storage::read_offset_checkpoint(*disk, "/data/log-start-offset-checkpoint")->at(partition.name), Offset{4});
+    EXPECT_EQ(storage::read_offset_checkpoint(*disk, "/data/log-start-offset-checkpoint")->at(partition.name),
+              Offset{4});
   });
   broker->clock().advance({3'000});
   broker->run_remote_tasks();

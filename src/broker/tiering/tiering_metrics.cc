@@ -40,10 +40,10 @@ TieringMetrics::TieringMetrics(metrics::Registry& registry)
           kafka_tiering_metric("remotelogsizebytes", "Bytes of the remote segments, before any compression."))),
       remote_segments(
           registry.add_gauge(kafka_tiering_metric("remotelogmetadatacount", "Remote segments in any state."))),
-      partitions_without_catalog(registry.add_gauge(
-          {"cordwood_remote_partitions_without_catalog",
-           "Tiered replicas whose part of __remote_log_metadata is loading or unavailable.",
-           {}})) {}
+      partitions_without_catalog(
+          registry.add_gauge({"cordwood_remote_partitions_without_catalog",
+                              "Tiered replicas whose part of __remote_log_metadata is loading or unavailable.",
+                              {}})) {}
 
 void TieringMetrics::set_gauges(std::span<const TieringStatus> partitions) const {
   CopyLag lag;

@@ -10,8 +10,8 @@
 #include <span>
 
 #include "base/bytes.h"
-#include "base/murmur2.h"
 #include "base/random.h"
+#include "base/text/murmur2.h"
 
 namespace cordwood::client {
 

@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <utility>
 
-#include "base/murmur2.h"
+#include "base/text/murmur2.h"
 #include "protocol/wire.h"
 #include "remote_log/catalog/remote_log_metadata_records.h"
 

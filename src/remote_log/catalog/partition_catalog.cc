@@ -72,7 +72,7 @@ struct PartitionCatalog::State {
     }
   }
 
-  void raise_epoch_ends(const SegmentEntry& entry, Offset EpochEnds::*which) {
+  void raise_epoch_ends(const SegmentEntry& entry, Offset EpochEnds::* which) {
     for (std::size_t i = 0; i < entry.epochs().size(); ++i) {
       Offset& end = epoch_ends[entry.epochs()[i].epoch].*which;
       end = std::max(end, end_of_epoch(entry, i));
@@ -80,7 +80,7 @@ struct PartitionCatalog::State {
   }
 
   // The end in the newest epoch of `history` that has one, capped at the end of that epoch.
-  std::optional<Offset> newest_end(const LogHistory& history, Offset EpochEnds::*which) const {
+  std::optional<Offset> newest_end(const LogHistory& history, Offset EpochEnds::* which) const {
     for (auto entry = history.epochs().rbegin(); entry != history.epochs().rend(); ++entry) {
       const auto ends = epoch_ends.find(entry->epoch);
       if (ends == epoch_ends.end() || ends->second.*which == Offset{0}) continue;
@@ -112,7 +112,9 @@ struct PartitionCatalog::State {
   Match first_from(const LogHistory& history, Offset from, const Matches& matches) const {
     Match first;
     finished.walk(
-        [&](const TreeSummary& s) { return s.max_last_offset >= from && s.min_base_offset < history.log_end() && matches(s); },
+        [&](const TreeSummary& s) {
+          return s.max_last_offset >= from && s.min_base_offset < history.log_end() && matches(s);
+        },
         [&](const SegmentEntry& entry) {
           const Offset end = shared_end_of(history, entry);
           if (end > std::max(from, entry.base_offset())) first = {&entry, end};

@@ -22,12 +22,9 @@ std::uint64_t id_of(const std::optional<FoundSegment>& found) {
 }
 
 TEST(PartitionCatalog, AllowsKafkasTransitions) {
-  const std::set<std::pair<SegmentState, SegmentState>> allowed{{copy_started, copy_finished},
-                                                                {copy_started, delete_started},
-                                                                {copy_finished, copy_finished},
-                                                                {copy_finished, delete_started},
-                                                                {delete_started, delete_started},
-                                                                {delete_started, delete_finished}};
+  const std::set<std::pair<SegmentState, SegmentState>> allowed{
+      {copy_started, copy_finished},   {copy_started, delete_started},   {copy_finished, copy_finished},
+      {copy_finished, delete_started}, {delete_started, delete_started}, {delete_started, delete_finished}};
   for (const SegmentState from : {copy_started, copy_finished, delete_started}) {
     for (const SegmentState to : {copy_started, copy_finished, delete_started, delete_finished}) {
       SCOPED_TRACE(fmt::format("{} to {}", to_string(from), to_string(to)));
@@ -173,7 +170,8 @@ TEST(PartitionCatalog, AgreesWithAScanAfterRandomChanges) {
     ByteCount valid;
     for (const RemoteSegment& each : all) {
       if (history.is_valid(each)) valid += each.size;
-      if (history.shared_end(each.epochs, each.base_offset, each.last_offset) <= std::max(from, each.base_offset)) continue;
+      if (history.shared_end(each.epochs, each.base_offset, each.last_offset) <= std::max(from, each.base_offset))
+        continue;
       if (by_time == nullptr && each.max_timestamp >= time) by_time = &each;
       if (with_txn == nullptr && !each.txn_index_empty) with_txn = &each;
       if (newest == nullptr || each.max_timestamp > newest->max_timestamp) newest = &each;

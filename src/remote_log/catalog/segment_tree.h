@@ -38,8 +38,8 @@ class SegmentTree {
   // The node must be in the tree.
   void erase(const Node& node);
 
-  // Visits, in order, the entries whose own summary `matches` accepts, until `visit` returns false. If `matches` rejects
-  // a summary, it must also reject every part of it. It may become stricter during the walk.
+  // Visits, in order, the entries whose own summary `matches` accepts, until `visit` returns false. If `matches`
+  // rejects a summary, it must also reject every part of it. It may become stricter during the walk.
   template <class Matches, class Visit>
   void walk(const Matches& matches, const Visit& visit) const {
     walk_from(root_, matches, visit);

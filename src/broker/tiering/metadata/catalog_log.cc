@@ -252,8 +252,9 @@ void CatalogLog::on_out_of_range(const ShardRead& read, std::uint64_t replay) {
     }
     fail(id, shard_error(id, protocol::ErrorCode::OFFSET_OUT_OF_RANGE));
     if (read.from == *start) return;
-    deps_.env.logger.error("{}-{} was truncated below offset {}. The leaders of its partitions write back what they know",
-                           kMetadataTopic, id, read.from);
+    deps_.env.logger.error(
+        "{}-{} was truncated below offset {}. The leaders of its partitions write back what they know", kMetadataTopic,
+        id, read.from);
     replay_from_start(id);
   });
 }

@@ -47,7 +47,8 @@ class CatalogLog {
   // still be written.
   void write(const remote_log::TopicIdPartition& partition, std::span<const remote_log::MetadataRecord> records,
              Done done);
-  // Calls `done` once the catalog has all records of `partition` that were committed before this call. It never gives up.
+  // Calls `done` once the catalog has all records of `partition` that were committed before this call. It never gives
+  // up.
   void catch_up(const remote_log::TopicIdPartition& partition, std::function<void()> done);
 
   // Whether the topic has lost records of `partition` that the catalog still has.

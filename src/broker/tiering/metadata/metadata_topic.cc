@@ -10,7 +10,8 @@ namespace cordwood::broker::tiering {
 namespace {
 
 constexpr DurationMs kTopicCreationRetry{1'000};
-// The brokers of a new cluster start one after the other. After this time, an attempt is made so that it logs why it fails.
+// The brokers of a new cluster start one after the other. After this time, an attempt is made so that it logs why it
+// fails.
 constexpr DurationMs kWaitForBrokers{15'000};
 
 }  // namespace
@@ -19,10 +20,9 @@ Result<void> check_metadata_topic(const Config& config, const metadata::Image& i
   const std::shared_ptr<const metadata::TopicState> topic = image.topic(kRemoteLogMetadataTopic);
   const std::int32_t expected = config.remote_log.metadata_topic_num_partitions;
   if (!topic || std::ssize(topic->partitions) == expected) return {};
-  return Error{Errc::invalid,
-               fmt::format("{0} has {1} partitions, but this broker expects {2}. Set "
-                           "rlmm.config.remote.log.metadata.topic.num.partitions={1} and restart it",
-                           kRemoteLogMetadataTopic, topic->partitions.size(), expected)};
+  return Error{Errc::invalid, fmt::format("{0} has {1} partitions, but this broker expects {2}. Set "
+                                          "rlmm.config.remote.log.metadata.topic.num.partitions={1} and restart it",
+                                          kRemoteLogMetadataTopic, topic->partitions.size(), expected)};
 }
 
 void MetadataTopicCreator::create_if_missing() {

@@ -10,7 +10,8 @@
 
 namespace cordwood::broker::tiering {
 
-// Returns about a megabyte of committed batches from `from` on. It may wait for the disk, and fails like the log's read().
+// Returns about a megabyte of committed batches from `from` on. It may wait for the disk, and fails like the log's
+// read().
 Result<ByteVector> read_committed_batches(const storage::PartitionLog& log, Offset from);
 
 // Visits the values at or after `from`, and returns the offset to continue at. A null value is passed as an empty one.

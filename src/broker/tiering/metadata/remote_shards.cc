@@ -27,8 +27,8 @@ constexpr std::int16_t kFirstMonotonicListOffsets = 5;
 
 // The response for one shard, or its error.
 template <class Topic, class Entry>
-Result<const Entry*> entry_for(PartitionId shard, const std::vector<Topic>& topics,
-                               std::vector<Entry> Topic::*entries, std::int32_t Entry::*index) {
+Result<const Entry*> entry_for(PartitionId shard, const std::vector<Topic>& topics, std::vector<Entry> Topic::* entries,
+                               std::int32_t Entry::* index) {
   for (const Topic& topic : topics) {
     const auto entry = std::ranges::find(topic.*entries, shard.value, index);
     if (entry == (topic.*entries).end()) continue;
@@ -49,8 +49,8 @@ Result<Offset> produced_offset(PartitionId shard, const Result<protocol::Reply<p
 Result<Offset> listed_offset(PartitionId shard, const Result<protocol::Reply<protocol::ListOffsetsResponse>>& reply) {
   using Response = protocol::ListOffsetsResponse;
   if (!reply) return reply.error();
-  const Response::Partition* entry = TRY(
-      entry_for(shard, reply->message.topics, &Response::Topic::partitions, &Response::Partition::partition_index));
+  const Response::Partition* entry =
+      TRY(entry_for(shard, reply->message.topics, &Response::Topic::partitions, &Response::Partition::partition_index));
   if (entry->offset < 0) return shard_error(shard, ErrorCode::OFFSET_NOT_AVAILABLE);
   return Offset{entry->offset};
 }
@@ -105,9 +105,10 @@ void RemoteShards::fetch(std::vector<ShardRead> reads, FetchDone done) {
   using protocol::FetchRequest;
   using Results = std::vector<Result<ByteVector>>;
   const ShardAddress first = reads.front().address;
-  FetchRequest request{.max_wait_ms = static_cast<std::int32_t>(std::min(kShardFetchWait.value, request_timeout_.value / 2)),
-                       .min_bytes = 1,
-                       .max_bytes = kShardFetchBytes};
+  FetchRequest request{
+      .max_wait_ms = static_cast<std::int32_t>(std::min(kShardFetchWait.value, request_timeout_.value / 2)),
+      .min_bytes = 1,
+      .max_bytes = kShardFetchBytes};
   FetchRequest::Topic& topic = request.topics.emplace_back();
   topic.topic_id = first.topic_id;
   for (const ShardRead& read : reads) {

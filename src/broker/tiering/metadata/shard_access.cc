@@ -17,7 +17,8 @@ Error shard_error(PartitionId shard, protocol::ErrorCode code) {
     case ErrorCode::CORRUPT_MESSAGE:
       return {Errc::corrupt, what};
     case ErrorCode::TOPIC_AUTHORIZATION_FAILED:
-      return {Errc::invalid, what + ". Allow the brokers' principal to read and write the topic, or make it a super user"};
+      return {Errc::invalid,
+              what + ". Allow the brokers' principal to read and write the topic, or make it a super user"};
     default:
       return {Errc::io, what};
   }

@@ -20,8 +20,8 @@ using remote_log::SegmentState;
 // The quota can be raised at any time.
 constexpr DurationMs kMaxQuotaPause{1'000};
 
-std::optional<SegmentState> state_in_catalog(const CatalogSource& catalog, const remote_log::TopicIdPartition& partition,
-                                             Uuid id) {
+std::optional<SegmentState> state_in_catalog(const CatalogSource& catalog,
+                                             const remote_log::TopicIdPartition& partition, Uuid id) {
   std::optional<RemoteSegment> found;
   catalog.query(partition, [&](const remote_log::PartitionCatalog& segments) { found = segments.segment(id); });
   return found ? std::optional(found->state) : std::nullopt;
@@ -94,9 +94,10 @@ void Copier::on_due(const Result<std::optional<DueSegment>>& due) {
   // Without this check, the same segment would be uploaded until the store is full.
   if (*due == last_copied_ &&
       state_in_catalog(context().catalog, replica_->id(), last_copy_id_) == SegmentState::copy_finished) {
-    return finish(Error{Errc::corrupt, fmt::format("the copy of the segment at offset {} does not fit the leader epochs "
-                                                   "of the log. Run `cordwood verify {}`",
-                                                   last_copied_->candidate.base_offset, replica_->log().directory())});
+    return finish(
+        Error{Errc::corrupt, fmt::format("the copy of the segment at offset {} does not fit the leader epochs "
+                                         "of the log. Run `cordwood verify {}`",
+                                         last_copied_->candidate.base_offset, replica_->log().directory())});
   }
   context().copiers.acquire(keep_alive([this, next = **due](const StorePool::Slot& slot) { prepare(next, slot); }));
 }
@@ -135,13 +136,14 @@ void Copier::announce(Attempt attempt) {
                      .event_time = env.clock.now()};
   const auto shared = std::make_shared<const Attempt>(std::move(attempt));
   const std::array<MetadataRecord, 1> records{shared->segment};
-  context().catalog_log.write(
-      replica_->id(), records, keep_alive([this, shared](const Result<void>& written) {
-        if (!written) return fail(written.error());
-        context().copiers.run(
-            shared->slot, keep_alive([this, shared] { return upload(*shared); }),
-            keep_alive([this, shared](const Result<std::optional<ByteVector>>& result) { on_uploaded(*shared, result); }));
-      }));
+  context().catalog_log.write(replica_->id(), records, keep_alive([this, shared](const Result<void>& written) {
+                                if (!written) return fail(written.error());
+                                context().copiers.run(
+                                    shared->slot, keep_alive([this, shared] { return upload(*shared); }),
+                                    keep_alive([this, shared](const Result<std::optional<ByteVector>>& result) {
+                                      on_uploaded(*shared, result);
+                                    }));
+                              }));
 }
 
 Result<std::optional<ByteVector>> Copier::upload(const Attempt& attempt) const {
@@ -149,7 +151,8 @@ Result<std::optional<ByteVector>> Copier::upload(const Attempt& attempt) const {
   if (replica_->log().tiering().truncations() != attempt.due.truncations) {
     return Error{Errc::closed, "the log was truncated during the upload"};
   }
-  if (!uploaded && remote_log::is_source_failure(uploaded.error())) report_source_failure(attempt.due, uploaded.error());
+  if (!uploaded && remote_log::is_source_failure(uploaded.error()))
+    report_source_failure(attempt.due, uploaded.error());
   return uploaded;
 }
 
@@ -182,8 +185,9 @@ void Copier::confirm() {
 
 void Copier::on_confirmed() {
   std::optional<RemoteSegment> known;
-  const CatalogState state = context().catalog.query(
-      replica_->id(), [&](const remote_log::PartitionCatalog& segments) { known = segments.segment(unconfirmed_->id); });
+  const CatalogState state = context().catalog.query(replica_->id(), [&](const remote_log::PartitionCatalog& segments) {
+    known = segments.segment(unconfirmed_->id);
+  });
   if (state != CatalogState::ready) return fail(catalog_not_ready());
   if (known && known->state == SegmentState::copy_started) {
     return fail({Errc::io, fmt::format("{} has lost a record", remote_log::kMetadataTopic)});

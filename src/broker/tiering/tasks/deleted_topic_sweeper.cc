@@ -103,10 +103,11 @@ void DeletedTopicSweeper::start_deleters(const Result<void>& search) {
     if (!is_stalled || deleted_.contains(partition.topic_id) || leftover.totals.segments == 0) continue;
     if (std::exchange(leftover.has_warned, true)) continue;
     env.logger.warn(
-        "{} lists {} remote segments of {} with the unknown topic id {}. They stay in {}, because the metadata log does "
+        "{} lists {} remote segments of {} with the unknown topic id {}. They stay in {}, because the metadata log "
+        "does "
         "not show that the topic was deleted",
-        remote_log::kMetadataTopic, leftover.totals.segments, partition.name.to_string(), partition.topic_id.to_string(),
-        context().store.location());
+        remote_log::kMetadataTopic, leftover.totals.segments, partition.name.to_string(),
+        partition.topic_id.to_string(), context().store.location());
   }
   finish(search);
 }

@@ -14,8 +14,8 @@ namespace {
 
 using remote_log::RemoteRule;
 
-// A follower learns the log start from one fetch, and reports it in the next.
-constexpr DurationMs kFollowerLogStartWait{500};
+// Usually the wait is for a follower, which learns the log start from one fetch and reports it in the next.
+constexpr DurationMs kIncompleteSelectionPause{500};
 
 // Whether the rule relies on the log start, which only followers can confirm.
 bool relies_on_log_start(RemoteRule rule) {
@@ -39,7 +39,7 @@ void Expirer::on_selected(Result<Selection> selection) {
   if (!selection || selection->segments.empty() || is_cancelled()) {
     replica_->is_discarding_copies = false;
     if (!selection) return finish(selection.error());
-    return selection->waits_for_followers ? finish_and_resume_after(kFollowerLogStartWait) : finish();
+    return selection->is_incomplete ? finish_and_resume_after(kIncompleteSelectionPause) : finish();
   }
   remove_segments(context(), std::move(selection->segments), stop_token(),
                   keep_alive([this](const Result<void>& removed) {
@@ -62,17 +62,25 @@ Result<Expirer::Selection> Expirer::select() {
   const remote_log::RetainedLog retained = retained_log_of(log, context().env.clock.now());
   // The log moves its start by itself when tiering is switched off.
   if (retained.is_switched_off && retained.log_start < log.tiering().local_start_offset()) return Selection{};
+  const std::optional<Offset> highest = log.tiering().highest_remote_offset();
+  const Offset local_start = log.tiering().local_start_offset();
   remote_log::RetentionPlan plan;
+  bool has_new_copy = false;
   context().catalog.query(replica_->id(), [&](const remote_log::PartitionCatalog& segments) {
-    plan = plan_retention(segments, retained, kMaxSegmentsPerWrite);
+    has_new_copy =
+        !retained.is_switched_off && segments.highest_offset(retained.history, local_start, highest) > highest;
+    if (!has_new_copy) plan = plan_retention(segments, retained, kMaxSegmentsPerWrite);
   });
+  // A copy that has finished since update_log() would count both as remote and as only local.
+  if (has_new_copy) return Selection{.is_incomplete = true};
   if (plan.deletions.empty()) return Selection{};
   // A new leader's high watermark may not have reached the segments yet.
-  if (plan.log_start > log.high_watermark()) return Selection{.waits_for_followers = true};
+  if (plan.log_start > log.high_watermark()) return Selection{.is_incomplete = true};
   TRY(advance_log_start(plan.log_start));
   for (const remote_log::RemoteVerdict& verdict : plan.deletions) {
     if (verdict.rule != RemoteRule::time && verdict.rule != RemoteRule::size) continue;
-    context().env.logger.info("Retention expired {}: {}", describe(verdict.segment), describe_reason(verdict, retained));
+    context().env.logger.info("Retention expired {}: {}", describe(verdict.segment),
+                              describe_reason(verdict, retained));
   }
   Selection selection = take_allowed(plan, retained);
   const auto is_unfinished = [](const remote_log::RemoteSegment& segment) {
@@ -92,7 +100,7 @@ Expirer::Selection Expirer::take_allowed(const remote_log::RetentionPlan& plan,
   for (const remote_log::RemoteVerdict& verdict : plan.deletions) {
     const Offset needed = std::min(plan.log_start, next(verdict.segment.last_offset));
     if (relies_on_log_start(verdict.rule) && (!replicated || *replicated < needed)) {
-      selection.waits_for_followers = true;
+      selection.is_incomplete = true;
       continue;
     }
     if (verdict.rule != RemoteRule::time && verdict.rule != RemoteRule::size &&

@@ -21,7 +21,7 @@ class Expirer final : public PeriodicTask {
  private:
   struct Selection {
     std::vector<remote_log::RemoteSegment> segments;
-    bool waits_for_followers = false;
+    bool is_incomplete = false;  // more can be selected soon
   };
 
   void run() override;

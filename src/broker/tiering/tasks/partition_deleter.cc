@@ -46,7 +46,8 @@ void PartitionDeleter::run() {
     return finish();
   }
   const std::int64_t count = std::ssize(unfinished);
-  remove_segments(context(), std::move(unfinished), stop_token(), keep_alive([this, count](const Result<void>& removed) {
+  remove_segments(context(), std::move(unfinished), stop_token(),
+                  keep_alive([this, count](const Result<void>& removed) {
                     if (!removed) return finish(removed);
                     deleted_ += count;
                     clear_failure();

@@ -1,4 +1,4 @@
-#include "base/murmur2.h"
+#include "base/text/murmur2.h"
 
 #include <cstddef>
 
