@@ -187,6 +187,16 @@ TEST_F(TieredFollowerTest, ALeaderThatIsDeposedDuringRetentionDeletesNothingThat
   EXPECT_EQ(read_all(start), Values(written_.begin() + start.value, written_.end()));
 }
 
+TEST_F(TieredFollowerTest, UploadsGoOnWhenAllDisksAreNearlyFull) {
+  store().set_unreachable(true);
+  write(3);
+  for (const int node : {1, 2, 3}) disk(node).set_space({.total = {100 * GiB}, .available = {MiB}});
+  cluster_.wait_until([&] { return cluster_.log(1, orders_).is_short_of_space(); });
+  cluster_.run_for({3'000});
+  store().heal();
+  wait_for_upload(20);
+}
+
 // KAFKA-20732
 TEST_F(TieredFollowerTest, ANewLeaderDoesNotCountUploadedSegmentsTwice) {
   configure("retention.bytes", std::to_string(19 * kBatchBytes));

@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "base/threads/spares.h"
+#include "broker/config.h"
 #include "broker/replication/leader/replica_tracker.h"
 #include "broker/storage_errors.h"
 
@@ -250,7 +251,8 @@ std::optional<Partition::Appended> Partition::refusal(storage::AppendOrigin orig
     appended.code = leads() ? ErrorCode::NOT_LEADER_OR_FOLLOWER : why_not_leader();
     return appended;
   }
-  if (origin == storage::AppendOrigin::client && log_->is_short_of_space()) {
+  // Other brokers write the catalog of remote segments as clients, and only an upload lets them free a disk.
+  if (origin == storage::AppendOrigin::client && log_->is_short_of_space() && name_.topic != kRemoteLogMetadataTopic) {
     appended.error =
         Error{Errc::no_space, "writes are rejected because the disk of " + log_->directory() + " is nearly full"};
     appended.code = ErrorCode::KAFKA_STORAGE_ERROR;

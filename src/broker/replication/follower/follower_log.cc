@@ -165,8 +165,9 @@ Result<void> FollowerLog::allow_unordered(storage::PartitionLog& log, const Chec
 
 Result<void> FollowerLog::write(storage::PartitionLog& log, const CheckedRecords& checked,
                                 Offset leader_high_watermark) {
-  // The last free space is kept for the metadata log and the coordinators, as on a leader.
-  if (log.is_short_of_space() && !metadata::is_internal_topic(log.partition().topic)) {
+  // The last free space is kept for the metadata log, the coordinators and the remote log's catalog, as on a leader.
+  const std::string& topic = log.partition().topic;
+  if (log.is_short_of_space() && !metadata::is_internal_topic(topic) && topic != kRemoteLogMetadataTopic) {
     return Error{Errc::no_space, fmt::format("the disk of {} is nearly full", io::parent_of(log.directory()))};
   }
   if (checked.restart_at) TRY(restart(log, *checked.restart_at, "the log start lies inside the leader's first batch"));
