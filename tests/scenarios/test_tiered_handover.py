@@ -50,11 +50,9 @@ def expire_until(topic, end_offset):
     kept = [each for each in segments if each["end_offset"] >= end_offset]
     assert 0 < len(kept) < len(segments)
     start = kept[0]["start_offset"]
-    assert topic.alter({"retention.bytes": sum(each["segment_size_in_bytes"] for each in kept)})[0] == 0
+    topic.change({"retention.bytes": sum(each["segment_size_in_bytes"] for each in kept)})
     topic.wait_for(lambda: min(stored_base_offsets(topic.broker, topic)) == start, "the expired objects to be deleted")
-    assert topic.alter({"retention.bytes": -1})[0] == 0
-    with topic.connect() as connection:
-        topic.wait_for(lambda: connection.own_configs(topic.name)["retention.bytes"] == "-1", "the new setting")
+    topic.change({"retention.bytes": -1})
     assert topic.offset(EARLIEST) == start
     topic.forget_before(start)
 
@@ -143,7 +141,7 @@ REJECTED_CHANGES = [
 ]
 TOPICS = {
     "remote": {},
-    "partly": {"local.retention.bytes": 2 * SEGMENT_BYTES},
+    "partly": {"local.retention.bytes": 3 * SEGMENT_BYTES // 2},
     "copied": {"local.retention.bytes": None},
     "trimmed": {},
     "paused": {},
@@ -219,9 +217,10 @@ def observe(node, topics):
         topic.broker = node
         if topic.name != "local":
             topic.offset(LATEST)
-            assert topic.alter(TIERING)[0] == 0
-    remote, trimmed, paused, off, deleted, lost = map(topics.get, "remote trimmed paused off deleted lost".split())
-    for topic in (remote, trimmed, paused, off, deleted, lost):
+            topic.change(TIERING)
+    all_remote = [topics[name] for name in ("remote", "trimmed", "paused", "off", "deleted", "lost")]
+    remote, trimmed, paused, off, deleted, lost = all_remote
+    for topic in all_remote:
         topic.wait_until_remote_only()
     # Each of these two has three closed segments of 20 records.
     topics["copied"].wait_until_tiered(60)
@@ -255,12 +254,10 @@ def observe(node, topics):
     wait_for_deletions(trimmed, 1)
     seen["DeleteRecords"] = positions(trimmed), trimmed.list_offset(0), metadata_by_segment(trimmed)
 
-    assert paused.alter({"remote.log.copy.disable": "true", "local.retention.bytes": None})[0] == 0
-    with paused.connect() as connection:
-        paused.wait_for(lambda: "remote.log.copy.disable" in connection.own_configs("paused"), "the new setting")
+    paused.change({"remote.log.copy.disable": "true", "local.retention.bytes": None})
     paused.fill(2)
 
-    assert off.alter({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})[0] == 0
+    off.change({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
     wait_for_deletions(off, 4)
     seen["switching off"] = positions(off), metadata_by_segment(off), uploaded_files(node, off)
 

@@ -39,7 +39,7 @@ def tier_a_copy(local_topic, folder, store=None):
     shutil.copytree(source / "data", folder / "data")
     topic = tiered.Topic(tiered.single_node(folder, store=store).start())
     topic.written, topic.uncommitted, topic.timestamps = written.written, written.uncommitted, written.timestamps
-    assert topic.alter({"remote.storage.enable": "true"})[0] == 0
+    topic.change({"remote.storage.enable": "true"})
     topic.wait_until_remote_only()
     return topic
 

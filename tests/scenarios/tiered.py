@@ -10,10 +10,11 @@ The store is the directory folder/archive, unless `store` names other settings.
 """
 
 import base64
+import contextlib
 import uuid
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
-from typing import Any, NamedTuple, Self, TypeVar
+from typing import Any, NamedTuple, Self, TypeVar, cast
 
 import harness
 import log_client
@@ -189,6 +190,17 @@ class Topic:
             error, message = wire.alter_configs(connection, wire.TOPIC, self.name, settings)
         return error, message
 
+    def own_setting(self, key: str) -> str | None:
+        with self.connect() as connection:
+            return cast(str | None, connection.own_configs(self.name).get(key))
+
+    def change(self, settings: Settings) -> None:
+        """Alters the topic, and waits until its leader reports the new values."""
+        error, message = self.alter(settings)
+        assert error == 0, message
+        wanted = {key: None if value is None else str(value) for key, value in settings.items()}
+        self.wait_for(lambda: wanted == {key: self.own_setting(key) for key in wanted}, f"the settings {wanted}")
+
     def delete(self) -> None:
         with self.connect() as connection:
             assert wire.delete_topic(connection, self.name) == 0
@@ -268,15 +280,29 @@ class Topic:
         self.wait_for(lambda: self.offset(LATEST, committed=True) == self.offset(LATEST), "the transaction markers")
 
     def wait_until_tiered(self, end_offset: int | None = None) -> None:
-        """Waits until the offsets before `end_offset`, by default all of them, are copied.
-
-        The active segment is copied only after local retention has rolled it, as it does with TOPIC_SETTINGS.
-        """
-        self.wait_for_offset(LATEST_TIERED, (self.offset(LATEST) if end_offset is None else end_offset) - 1)
+        """Waits until the offsets before `end_offset`, by default all of them, are copied."""
+        with self._closing_segments_before(end_offset) as end:
+            self.wait_for_offset(LATEST_TIERED, end - 1)
 
     def wait_until_remote_only(self, end_offset: int | None = None) -> None:
         """Waits until the leader has deleted its local copy of the offsets before `end_offset`, by default of all."""
-        self.wait_for_offset(EARLIEST_LOCAL, self.offset(LATEST) if end_offset is None else end_offset)
+        with self._closing_segments_before(end_offset) as end:
+            self.wait_for_offset(EARLIEST_LOCAL, end)
+
+    @contextlib.contextmanager
+    def _closing_segments_before(self, end_offset: int | None) -> Iterator[int]:
+        """A local limit of one byte never rolls the active segment, so that segments do not depend on timing.
+
+        If all offsets are wanted, this lowers that limit to zero for a while.
+        """
+        log_end = self.offset(LATEST)
+        end = log_end if end_offset is None else end_offset
+        rolls = end >= log_end and self.own_setting("local.retention.bytes") == "1"
+        if rolls:
+            self.change({"local.retention.bytes": 0})
+        yield end
+        if rolls:
+            self.change({"local.retention.bytes": 1})
 
     def fetch(self, offset: int, committed: bool = False, **options: int) -> dict[str, Any]:
         """Sends one Fetch request, and returns the partition's part of the response."""
