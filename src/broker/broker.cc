@@ -167,9 +167,10 @@ void Broker::create_partitions() {
 }
 
 void Broker::create_remote_logs(std::unique_ptr<remote_log::SegmentStore> store, const StartOptions& options) {
+  const auto mark = remote_log::SharedStoreMark::read(*environment_.fs, config_.log_dirs, environment_.clock->now());
   remote_logs_ = std::make_unique<tiering::RemoteLogManager>(
       tiering::RemoteLogManager::Dependencies{*service_environment_, *cluster_role_, *partitions_, *logs_, *flusher_,
-                                              *log_failures_, *topic_creator_},
+                                              *log_failures_, *topic_creator_, mark},
       tiering::RemoteLogManager::Runners{shared_executor_ != nullptr ? shared_executor_ : options.io_executor,
                                          options.remote_executor},
       std::move(store));

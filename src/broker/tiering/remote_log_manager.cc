@@ -67,8 +67,9 @@ struct RemoteLogManager::Parts {
         expirers(control, runners.store, env.config.remote_log.manager_expiration_thread_pool_size),
         quota(env.config.remote_log),
         failures(env.clock, env.logger),
-        context{env,     control,          *disk,       deps.logs, deps.log_failures, *store, catalog,
-                metrics, stop.get_token(), catalog_log, copiers,   expirers,          quota,  failures},
+        context{env,     control,  *disk,   deps.logs,        deps.log_failures,
+                *store,  catalog,  metrics, stop.get_token(), catalog_log,
+                copiers, expirers, quota,   failures,         deps.shared_store},
         tasks(context, deps.partitions),
         sweeper(std::make_shared<DeletedTopicSweeper>(context, deps.role)),
         reads(env, catalog, *store, runners.store),
@@ -148,6 +149,12 @@ RemoteLogManager::~RemoteLogManager() {
 
 void RemoteLogManager::start() {
   parts_->env.logger.info("Remote storage is {}", parts_->store->location());
+  if (parts_->context.shared_store.is_set()) {
+    parts_->env.logger.warn(
+        "The log directories are a copy, so this broker leaves the remote objects of the original in place. Once the "
+        "original is gone for good, stop this broker and delete the file {} in each directory",
+        remote_log::kSharedStoreFile);
+  }
   parts_->configure(*parts_->env.image());
   parts_->control.post([this] { parts_->start(); });
 }

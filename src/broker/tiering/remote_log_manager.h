@@ -13,6 +13,7 @@
 #include "broker/tiering/log_views.h"
 #include "broker/tiering/tiering_status.h"
 #include "remote_log/layouts/segment_store.h"
+#include "remote_log/shared_store_mark.h"
 
 namespace cordwood {
 class Executor;
@@ -51,6 +52,7 @@ class RemoteLogManager {
     PartitionFlusher& flusher;
     LogFailures& log_failures;
     TopicCreator& topic_creator;
+    remote_log::SharedStoreMark shared_store;
   };
   // Each takes the place of threads if it is set.
   struct Runners {

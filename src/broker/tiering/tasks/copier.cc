@@ -133,7 +133,7 @@ void Copier::announce(Attempt attempt) {
                      .epochs = source.epochs,
                      .txn_index_empty = !source.companions.txn_index,
                      .broker = env.config.node_id,
-                     .event_time = env.clock.now()};
+                     .event_time = context().shared_store.own_event_time(env.clock.now())};
   const auto shared = std::make_shared<const Attempt>(std::move(attempt));
   const std::array<MetadataRecord, 1> records{shared->segment};
   context().catalog_log.write(replica_->id(), records, keep_alive([this, shared](const Result<void>& written) {
@@ -176,8 +176,8 @@ void Copier::on_uploaded(const Attempt& attempt, const Result<std::optional<Byte
 
 void Copier::confirm() {
   const ServiceEnvironment& env = context().env;
-  const std::array<MetadataRecord, 1> records{
-      update_of(*unconfirmed_, SegmentState::copy_finished, env.config.node_id, env.clock.now())};
+  const std::array<MetadataRecord, 1> records{update_of(*unconfirmed_, SegmentState::copy_finished, env.config.node_id,
+                                                        context().shared_store.own_event_time(env.clock.now()))};
   context().catalog_log.write(replica_->id(), records, keep_alive([this](const Result<void>& written) {
                                 written ? on_confirmed() : fail(written.error());
                               }));
@@ -202,7 +202,22 @@ void Copier::on_confirmed() {
   context().env.logger.info("Copied {} with {} bytes", describe(segment), segment.size);
   due_since_ = context().env.clock.monotonic();
   clear_failure();
-  run();
+  forget_inherited_copies(segment);
+}
+
+// The original may delete their objects, so reads must use the new copy.
+void Copier::forget_inherited_copies(const RemoteSegment& copy) {
+  std::vector<RemoteSegment> inherited;
+  context().catalog.query(replica_->id(), [&](const remote_log::PartitionCatalog& segments) {
+    segments.visit_finished(copy.base_offset, [&](const RemoteSegment& segment) {
+      const bool is_replaced = segment.base_offset >= copy.base_offset && segment.last_offset <= copy.last_offset;
+      if (is_replaced && context().shared_store.is_inherited(segment)) inherited.push_back(segment);
+      return segment.base_offset <= copy.last_offset && inherited.size() < kMaxSegmentsPerWrite;
+    });
+  });
+  if (inherited.empty()) return run();
+  remove_segments(context(), std::move(inherited), stop_token(),
+                  keep_alive([this](const Result<void>& removed) { removed ? run() : finish(removed); }));
 }
 
 // The removal goes on after a cancellation, because no other broker knows that the attempt has ended. If it fails,

@@ -52,6 +52,7 @@ class Copier final : public PeriodicTask {
   void on_uploaded(const Attempt& attempt, const Result<std::optional<ByteVector>>& custom_metadata);
   void confirm();
   void on_confirmed();
+  void forget_inherited_copies(const remote_log::RemoteSegment& copy);
   void discard(const remote_log::RemoteSegment& segment, const Error& why);
   void report_source_failure(const DueSegment& due, const Error& error) const;
   void fail(const Error& why);

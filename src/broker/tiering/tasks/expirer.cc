@@ -64,11 +64,12 @@ Result<Expirer::Selection> Expirer::select() {
   if (retained.is_switched_off && retained.log_start < log.tiering().local_start_offset()) return Selection{};
   const std::optional<Offset> highest = log.tiering().highest_remote_offset();
   const Offset local_start = log.tiering().local_start_offset();
+  const TieredReplica::Trust trust = replica_->trust();
   remote_log::RetentionPlan plan;
   bool has_new_copy = false;
   context().catalog.query(replica_->id(), [&](const remote_log::PartitionCatalog& segments) {
-    has_new_copy =
-        !retained.is_switched_off && segments.highest_offset(retained.history, local_start, highest) > highest;
+    has_new_copy = !retained.is_switched_off &&
+                   replica_->highest_offset(segments, retained.history, local_start, highest, trust) > highest;
     if (!has_new_copy) plan = plan_retention(segments, retained, kMaxSegmentsPerWrite);
   });
   // A copy that has finished since update_log() would count both as remote and as only local.

@@ -9,7 +9,7 @@ namespace cordwood::broker::tiering {
 
 PartitionTasks::PartitionTasks(const TaskContext& context, std::shared_ptr<Partition> partition)
     : context_(context),
-      replica_(std::make_shared<TieredReplica>(std::move(partition))),
+      replica_(std::make_shared<TieredReplica>(std::move(partition), context.shared_store)),
       role_(replica_->partition().leadership()) {
   if (role_.is_leader) {
     copier_ = std::make_shared<Copier>(context, replica_);

@@ -19,7 +19,10 @@ void write_state(const TaskContext& context, std::span<const RemoteSegment> segm
   std::vector<remote_log::MetadataRecord> updates;
   for (const RemoteSegment& segment : segments) {
     if (segment.state == state) continue;
-    updates.emplace_back(remote_log::update_of(segment, state, context.env.config.node_id, context.env.clock.now()));
+    const TimestampMs time = context.shared_store.is_inherited(segment)
+                                 ? segment.event_time
+                                 : context.shared_store.own_event_time(context.env.clock.now());
+    updates.emplace_back(remote_log::update_of(segment, state, context.env.config.node_id, time));
   }
   if (updates.empty()) return done({});
   context.catalog_log.write(segments.front().partition, updates, std::move(done));
@@ -30,6 +33,10 @@ RemovedObjects remove_objects(const TaskContext& context, std::span<const Remote
   RemovedObjects removed;
   for (const RemoteSegment& segment : segments) {
     if (stop.stop_requested()) return {removed.segments, Error{Errc::closed, "the deletion was cancelled"}};
+    if (context.shared_store.is_inherited(segment)) {
+      ++removed.segments;
+      continue;
+    }
     context.metrics.delete_requests.add(0);
     removed.outcome = context.store.remove(segment, stop);
     if (!removed.outcome) {

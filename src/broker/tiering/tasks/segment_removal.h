@@ -1,5 +1,6 @@
 // Deletes remote segments in Kafka's three steps: DELETE_SEGMENT_STARTED, the objects, DELETE_SEGMENT_FINISHED.
-// It is the only code of the broker that removes objects.
+// It is the only code of the broker that removes objects. It skips those of a segment that a restored broker has
+// inherited (remote_log/shared_store_mark.h).
 //
 // The segments of one call belong to one partition, and are at most kMaxSegmentsPerWrite.
 // Thread safety: call these on the control thread. `done` runs there, and may do so before the call returns.

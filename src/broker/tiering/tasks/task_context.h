@@ -14,6 +14,7 @@
 #include "broker/tiering/tasks/store_pool.h"
 #include "broker/tiering/tiering_metrics.h"
 #include "remote_log/layouts/segment_store.h"
+#include "remote_log/shared_store_mark.h"
 #include "storage/manager/log_manager.h"
 
 namespace cordwood::broker::tiering {
@@ -35,6 +36,8 @@ struct TaskContext {
   StorePool& expirers;
   CopyQuota& quota;
   FailureLog& failures;
+
+  remote_log::SharedStoreMark shared_store;
 };
 
 }  // namespace cordwood::broker::tiering

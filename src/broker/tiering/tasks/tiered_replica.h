@@ -4,6 +4,7 @@
 #pragma once
 
 #include <atomic>
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -12,14 +13,17 @@
 #include "broker/replication/partition.h"
 #include "broker/tiering/catalog_source.h"
 #include "remote_log/remote_segment.h"
+#include "remote_log/shared_store_mark.h"
 #include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::broker::tiering {
 
 class TieredReplica {
  public:
-  explicit TieredReplica(std::shared_ptr<Partition> partition)
-      : partition_(std::move(partition)), id_{partition_->topic_id(), partition_->name()} {}
+  TieredReplica(std::shared_ptr<Partition> partition, remote_log::SharedStoreMark shared_store)
+      : partition_(std::move(partition)),
+        id_{partition_->topic_id(), partition_->name()},
+        shared_store_(shared_store) {}
 
   const remote_log::TopicIdPartition& id() const { return id_; }
   Partition& partition() const { return *partition_; }
@@ -29,6 +33,14 @@ class TieredReplica {
 
   // Tells the log how far the catalog's copies reach, and gives it back the leader epochs that it has lost.
   Result<void> update_log(const CatalogSource& catalog) const;
+
+  // Like PartitionCatalog::highest_offset(). With `trust` of own_copies, the local segments must be copied again.
+  enum class Trust : std::uint8_t { all_copies, own_copies };
+  std::optional<Offset> highest_offset(const remote_log::PartitionCatalog& segments,
+                                       const remote_log::LogHistory& history, Offset local_start,
+                                       std::optional<Offset> known, Trust trust) const;
+  // The leader of a restored broker does not rely on inherited copies. Do not call it during a catalog query.
+  Trust trust() const;
 
   // The lowest log start of the in-sync replicas. Absent unless this broker leads and has heard from all of them.
   std::optional<Offset> replicated_log_start() const;
@@ -42,6 +54,7 @@ class TieredReplica {
 
   const std::shared_ptr<Partition> partition_;
   const remote_log::TopicIdPartition id_;
+  const remote_log::SharedStoreMark shared_store_;
 };
 
 // The error of a task that finds the catalog unusable.
