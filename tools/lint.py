@@ -48,6 +48,8 @@ EXTRA = {
     ("cli", "broker/groups/share_group_records.h"),
     ("cli", "broker/share_state/share_state_records.h"),
     ("cli", "broker/transactions/transaction_records.h"),
+    # The JVM's options can name the proxy and the trust store of a remote store.
+    ("datadir", "security/java_options.h"),
     # The inspector is a service behind the node's HTTP port. It does not see the Node or its Kafka listeners.
     ("inspector", "net/http/body_source.h"),
     ("inspector", "net/http/http_server.h"),

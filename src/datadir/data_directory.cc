@@ -14,9 +14,13 @@
 #include "broker/metadata/log/metadata_log.h"
 #include "datadir/broker_directories.h"
 #include "datadir/named_paths.h"
+#include "datadir/remote/remote_part.h"
+#include "datadir/remote/tiered_log.h"
+#include "datadir/remote/tiering_settings.h"
 #include "datadir/unserved_partitions.h"
 #include "storage/checkpoint_file.h"
 #include "storage/recovery/damaged_files.h"
+#include "storage/recovery/remote_epoch_file.h"
 #include "storage/java_properties.h"
 #include "storage/segment/segment_file_name.h"
 #include "storage/text_number.h"
@@ -26,6 +30,8 @@ namespace {
 
 // Of a server.properties that may name listeners, security and a cluster that we do not serve, what logs are governed by.
 bool concerns_logs(std::string_view key) {
+  if (key == remote_log::kRemoteStorageKey) return false;
+  if (key == kCatalogPartitionsKey) return true;
   for (std::string_view prefix : {"log.", "offsets.topic.", "message.", "metadata.", "producer.id.", "cordwood.",
                                   "config.providers."}) {
     if (key.starts_with(prefix)) return true;
@@ -139,6 +145,7 @@ class DirectoryReading {
     }
     const bool is_cut = storage::partition_of_cut(directory).has_value();
     for (const io::DirectoryEntry& file : files->entries) {
+      if (file.name == storage::kRemoteEpochCheckpoint) partition.is_tiered = true;
       const std::string plain_name = file.name.substr(0, is_cut ? file.name.find(storage::kTailMark) : std::string::npos);
       const storage::SegmentFileName parsed = storage::parse_segment_file_name(plain_name);
       if (parsed.kind != storage::SegmentFileKind::log || parsed.state != storage::SegmentFileState::current) continue;
@@ -166,10 +173,19 @@ io::Path PartitionOnDisk::log_file(const SegmentOnDisk& segment) const {
   return io::join(directory, storage::segment_file_name(segment.base_offset, storage::kLogSuffix)) + segment.name_suffix;
 }
 
+std::string PartitionOnDisk::name_of(const SegmentOnDisk& segment) const {
+  if (!segment.remote) return log_file(segment);
+  const RemoteRange& range = segment.remote->range;
+  if (range.segment) return remote_log::describe(*range.segment);
+  return fmt::format("{} of {}", describe_offsets(range.from, range.end), partition.to_string());
+}
+
 Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& path) {
   const ByteVector bytes = TRY(io::read_file(fs, path));
   std::vector<broker::Setting> kept;
-  for (broker::Setting& setting : TRY(broker::read_settings(as_text(bytes), path))) {
+  std::vector<broker::Setting> all = TRY(broker::read_settings(as_text(bytes), path));
+  const bool has_remote_storage = enables_remote_storage(all);
+  for (broker::Setting& setting : all) {
     // The command line names the log directories, so a placeholder in their place does no harm.
     const bool is_replaced = (setting.key == "log.dirs" || setting.key == "log.dir") && setting.value.contains("${");
     const bool is_secret = setting.key == "cordwood.inspector.token" || setting.key == "cordwood.inspector.metrics.token" ||
@@ -181,7 +197,13 @@ Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& 
   }
   TRY(broker::configs::resolve_placeholders(kept, {fs, broker::configs::process_variable}));
   MemoryLogger quiet;
-  return broker::Config::from_settings(kept, quiet);
+  broker::Config config = TRY(broker::Config::from_settings(kept, quiet));
+  config.remote_log.is_enabled = has_remote_storage;
+  // A trial start takes the count from the directory unless the key is given.
+  if (has_remote_storage) {
+    config.given.try_emplace(kCatalogPartitionsKey, std::to_string(config.remote_log.metadata_topic_num_partitions));
+  }
+  return config;
 }
 
 Result<storage::MetaProperties> read_zookeeper_meta_properties(io::FileSystem& fs, const io::Path& log_dir) {
@@ -235,12 +257,17 @@ storage::LogConfig DataDirectory::config_of(const std::string& topic) const {
 
 Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view dirs,
                                           const std::optional<std::string>& config_file) {
+  return open_data_directories(fs, named_paths(fs, dirs), config_file);
+}
+
+Result<DataDirectory> open_data_directories(io::FileSystem& fs, std::span<const io::Path> paths,
+                                            const std::optional<std::string>& config_file) {
   DataDirectory data;
   data.image = std::make_shared<const broker::metadata::Image>();
   if (config_file) data.config = TRY(read_log_settings(fs, *config_file));
   DirectoryReading reading(fs, data);
   std::vector<io::Path> with_metadata;
-  for (const std::string& path : named_paths(fs, dirs)) {
+  for (const std::string& path : paths) {
     const io::FileStatus status = TRY(fs.status(path));
     if (!status.is_directory) return Error{Errc::not_found, fmt::format("{} is not a directory", path)};
     const io::Path whole_path = TRY(fs.canonical(path));
@@ -279,6 +306,7 @@ Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view d
     }
   }
   std::ranges::stable_sort(data.partitions, {}, &PartitionOnDisk::partition);
+  find_tiered_partitions(data);
   return data;
 }
 

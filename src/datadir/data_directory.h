@@ -24,11 +24,15 @@
 
 namespace cordwood::offline {
 
+struct RemotePart;
+
 struct SegmentOnDisk {
   Offset base_offset;
   ByteCount size;  // of the .log file
   // What its name has behind ".log": ".swap" where a cleaning was interrupted, ".from-…" for the tail in a cut.
   std::string name_suffix;
+  // Set if the records are in remote storage, so that there is no file. Only remote/remote_part.h adds such segments.
+  std::shared_ptr<const RemotePart> remote = nullptr;
 };
 
 struct PartitionOnDisk {
@@ -48,6 +52,8 @@ struct PartitionOnDisk {
   bool is_tiered = false;
 
   io::Path log_file(const SegmentOnDisk& segment) const;
+  // For messages: the file, or the remote segment.
+  std::string name_of(const SegmentOnDisk& segment) const;
   ByteCount size() const;  // of all segments
 };
 
@@ -86,8 +92,12 @@ struct DataDirectory {
 // which nothing of Kafka's lies; invalid for the settings; io.
 Result<DataDirectory> open_data_directory(io::FileSystem& fs, std::string_view dirs,
                                           const std::optional<std::string>& config_file = {});
+// The same for paths that are already separated.
+Result<DataDirectory> open_data_directories(io::FileSystem& fs, std::span<const io::Path> paths,
+                                            const std::optional<std::string>& config_file = {});
 
 // Reads the settings that govern logs from a server.properties and drops the rest, such as listeners and security.
+// The result says whether remote storage is enabled, but names no store.
 // Errors: io, not_found; invalid for a bad value; those of resolve_placeholders(), which reads this process's environment.
 Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& path);
 

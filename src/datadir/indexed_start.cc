@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "datadir/remote/remote_part.h"
 #include "record/batch.h"
 #include "storage/index/offset_index.h"
 #include "storage/index/time_index.h"
@@ -106,6 +107,12 @@ TimeStart indexed_time_start(io::FileSystem& fs, const PartitionOnDisk& partitio
 Offset indexed_time_offset(io::FileSystem& fs, const PartitionOnDisk& partition, TimestampMs target) {
   Offset offset{0};
   for (const SegmentOnDisk& segment : partition.segments) {
+    if (segment.remote) {
+      const RemoteRange& range = segment.remote->range;
+      if (!range.segment || range.segment->max_timestamp >= target) return range.from;
+      offset = range.end;
+      continue;
+    }
     const auto log = fs.open(partition.log_file(segment), io::OpenMode::read);
     if (!log) return segment.base_offset;
     const TimeStart start = indexed_time_start(fs, partition, segment, **log, target);

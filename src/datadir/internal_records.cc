@@ -7,9 +7,11 @@
 #include "broker/metadata/topic_name.h"
 #include "broker/transactions/transaction_codec.h"
 #include "datadir/consumer_group_json.h"
+#include "datadir/remote/catalog_json.h"
 #include "datadir/rendering.h"
 #include "datadir/share_group_json.h"
 #include "datadir/streams_group_json.h"
+#include "remote_log/catalog/metadata_record.h"
 
 namespace cordwood::offline {
 namespace {
@@ -160,7 +162,7 @@ std::optional<std::string> decode_metadata_record(BytesView value) {
 }  // namespace
 
 bool is_internal_topic(std::string_view topic) {
-  return broker::metadata::is_internal_topic(topic) || topic == kClusterMetadata;
+  return broker::metadata::is_internal_topic(topic) || topic == kClusterMetadata || topic == remote_log::kMetadataTopic;
 }
 
 std::optional<std::string> decode_internal_record(std::string_view topic, std::optional<BytesView> key,
@@ -168,6 +170,7 @@ std::optional<std::string> decode_internal_record(std::string_view topic, std::o
   if (topic == broker::metadata::kConsumerOffsets && key) return decode_group_record(*key, value);
   if (topic == broker::metadata::kTransactionState && key) return decode_transaction_record(*key, value);
   if (topic == broker::metadata::kShareGroupState && key) return describe_share_state_record(*key, value);
+  if (topic == remote_log::kMetadataTopic && value) return describe_catalog_record(*value);
   if (topic == kClusterMetadata && value) return decode_metadata_record(*value);
   return {};
 }

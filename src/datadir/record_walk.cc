@@ -4,6 +4,7 @@
 
 #include "base/cpus.h"
 #include "datadir/indexed_start.h"
+#include "datadir/remote/remote_part.h"
 #include "record/legacy.h"
 #include "record/record_walk.h"
 #include "storage/segment/batch_scan.h"
@@ -153,16 +154,26 @@ bool PiecePlan::open_next_segment() {
     const PartitionOnDisk& partition = *partitions_[partition_];
     for (; segment_ < partition.segments.size(); ++segment_) {
       const SegmentOnDisk& segment = partition.segments[segment_];
-      if (segment.size == ByteCount{0} || !in_range(partition, segment_)) continue;
+      if (!in_range(partition, segment_)) continue;
+      if (segment.remote) {
+        const RemoteRange& range = segment.remote->range;
+        if (!range.segment) skip(partition.name_of(segment), segment.remote->problem);
+        if (!range.segment || range.segment->max_timestamp < from_time_) continue;
+        current_ = Piece{.partition = &partition, .segment = segment_++, .is_first_of_segment = true};
+        remote_from_ = std::max(range.from, range_.from.value_or(range.from));
+        return true;
+      }
+      if (segment.size == ByteCount{0}) continue;
       auto file = fs_.open(partition.log_file(segment), io::OpenMode::read);
       if (!file) {
         warnings_.push_back(file.error().message());
-        is_complete_ = is_complete_ && file.error().code == Errc::not_found;
+        is_complete_ = is_complete_ && file.error().code == Errc::not_found && !partition.is_tiered;
         continue;
       }
       Piece& piece = current_.emplace();
       piece.partition = &partition;
       piece.segment = segment_++;
+      piece.is_first_of_segment = true;
       piece.file = std::make_shared<InterruptibleFile>(*std::move(file), interrupted_);
       piece.end = FilePosition{segment.size.value};
       piece.from = range_.from ? indexed_start(fs_, partition, segment, *piece.file, *range_.from) : kStart;
@@ -175,8 +186,59 @@ bool PiecePlan::open_next_segment() {
   return false;
 }
 
+void PiecePlan::skip(const std::string& what, const std::string& why) {
+  warnings_.push_back(fmt::format("{}: {}", what, why));
+  is_complete_ = false;
+}
+
 std::optional<Piece> PiecePlan::next() {
-  if (!current_ && !open_next_segment()) return {};
+  while (current_ || open_next_segment()) {
+    std::optional<Piece> piece = current_->on_disk().remote ? next_remote() : next_local();
+    if (current_) current_->is_first_of_segment = false;
+    if (piece) return piece;
+  }
+  return {};
+}
+
+std::optional<Piece> PiecePlan::next_remote() {
+  Piece piece = *std::exchange(current_, std::nullopt);
+  const RemotePart& part = *piece.on_disk().remote;
+  const Offset end = std::min(part.range.end, range_.end.value_or(part.range.end));
+  if (remote_from_ >= end) return {};
+  const remote_log::BatchQuery query{.from = remote_from_,
+                                     .end = part.range.end,
+                                     .max_bytes = piece_size_,
+                                     .pattern = remote_log::ReadPattern::sequential};
+  const auto batches = part.store->reader().read(part.range.found(), query, part.store->stop());
+  if (!batches) {
+    skip(fmt::format("{} of {}", describe_offsets(remote_from_, end), piece.partition->partition.to_string()),
+         batches.error().message());
+    // The next segments would each wait for the same store, or be rejected by it.
+    const Errc code = batches.error().code;
+    if (code != Errc::not_found && code != Errc::corrupt) skip_remote_segments(*piece.partition);
+    return {};
+  }
+  if (batches->range.size == ByteCount{0}) return {};
+  remote_from_ = batches->next_offset;
+  piece.is_last_of_segment = remote_from_ >= end;
+  if (!piece.is_last_of_segment) current_ = piece;
+  piece.file = batches->range.source;
+  piece.from = batches->range.position;
+  piece.end = piece.from + batches->range.size;
+  return piece;
+}
+
+void PiecePlan::skip_remote_segments(const PartitionOnDisk& partition) {
+  const std::size_t first = segment_;
+  while (segment_ < partition.segments.size() && partition.segments[segment_].remote) ++segment_;
+  if (segment_ == first) return;
+  const Offset end = partition.segments[segment_ - 1].remote->range.end;
+  skip(fmt::format("{} of {}", describe_offsets(partition.segments[first].base_offset, end),
+                   partition.partition.to_string()),
+       "the store cannot be used");
+}
+
+Piece PiecePlan::next_local() {
   Piece piece = *current_;
   const FilePosition end = current_->end;
   std::optional<storage::BatchScan> scan(std::in_place, *piece.file, piece.from, end);

@@ -56,7 +56,8 @@ struct Piece {
   std::shared_ptr<const ByteSource> file;
   FilePosition from;
   FilePosition end;
-  bool is_last_of_segment = false;
+  bool is_first_of_segment = false;
+  bool is_last_of_segment = false;  // a remote segment can also end without such a piece
   const SegmentOnDisk& on_disk() const { return partition->segments[segment]; }
 };
 
@@ -76,7 +77,7 @@ class PiecePlan {
       : fs_(fs), partitions_(std::move(partitions)), range_(range), piece_size_(piece_size) {}
 
   // In the order of the log; nothing at the end. A file that cannot be read is left out and told in warnings(). One thread at
-  // a time.
+  // a time. A piece of a remote segment is downloaded and checked here, and an error skips the rest of that segment.
   std::optional<Piece> next();
   // From then on every read of a piece's file fails with `closed`, however far the next whole batch may be: damage, and the room that a
   // killed broker has left, can be of any size. To be called before next(); `interrupted` must outlive the pieces.
@@ -89,6 +90,10 @@ class PiecePlan {
 
  private:
   bool open_next_segment();
+  std::optional<Piece> next_remote();
+  void skip_remote_segments(const PartitionOnDisk& partition);
+  Piece next_local();
+  void skip(const std::string& what, const std::string& why);
   bool in_range(const PartitionOnDisk& partition, std::size_t segment) const;
 
   io::FileSystem& fs_;
@@ -100,6 +105,7 @@ class PiecePlan {
   std::size_t partition_ = 0;
   std::size_t segment_ = 0;  // the next one to be opened
   std::optional<Piece> current_;  // its file, and what is left of it
+  Offset remote_from_;            // where `current_` goes on, if it is remote
   std::vector<std::string> warnings_;
   bool is_complete_ = true;
 };

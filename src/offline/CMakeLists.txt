@@ -1,6 +1,6 @@
 # Commands that look at data directories without a broker: kafka-dump-log, kafka-storage, verify, repair, find, explain, ...
-cordwood_library(offline DEPS cordwood_base cordwood_io cordwood_record cordwood_protocol cordwood_storage cordwood_broker
-                 cordwood_client cordwood_command cordwood_decoding cordwood_datadir Boost::json)
+cordwood_library(offline DEPS cordwood_base cordwood_io cordwood_record cordwood_protocol cordwood_storage cordwood_remote_log
+                 cordwood_broker cordwood_client cordwood_command cordwood_decoding cordwood_datadir Boost::json)
 
 find_package(Python3 COMPONENTS Interpreter REQUIRED)
 

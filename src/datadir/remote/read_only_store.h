@@ -15,7 +15,9 @@
 #include "base/clock.h"
 #include "base/random.h"
 #include "base/result.h"
+#include "datadir/remote/remote_range.h"
 #include "io/file_system.h"
+#include "record/walk.h"
 #include "remote_log/layouts/segment_store.h"
 #include "remote_log/reading/remote_reader.h"
 
@@ -50,6 +52,10 @@ class ReadOnlyStore {
   std::stop_token stop() const;
   // About settings that are ignored.
   const std::vector<std::string>& warnings() const;
+
+  // Visits the checked batches of a range that has a segment. Errors: those of the reader and of `visit`.
+  using VisitBatch = std::function<Result<void>(BytesView batch, const record::EntryInfo& info)>;
+  Result<void> walk(const RemoteRange& range, const VisitBatch& visit) const;
 
  private:
   struct Parts;

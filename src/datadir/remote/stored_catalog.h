@@ -7,8 +7,8 @@
 
 #include <cstdint>
 #include <map>
-#include <optional>
 #include <memory>
+#include <optional>
 
 #include "base/result.h"
 #include "datadir/data_directory.h"
@@ -21,8 +21,8 @@ class StoredCatalog {
  public:
   static StoredCatalog read(io::FileSystem& fs, const DataDirectory& data);
 
-  // Returns all segments of the partition, which may be none. The result lives as long as this object, or as the one
-  // that it is moved to. Fails with Errc::not_found or Errc::corrupt, and a message that says what is needed, if the
+  // Returns all segments of the partition, which may be none. The result lives until this object is moved or destroyed.
+  // Fails with Errc::not_found or Errc::corrupt, and a message that says what is needed, if the
   // partition's part of the catalog is absent or cannot be read in full.
   Result<const remote_log::PartitionCatalog*> find(const remote_log::TopicIdPartition& partition) const;
 
@@ -38,7 +38,7 @@ class StoredCatalog {
   Error describe_absence(PartitionId index) const;
 
   remote_log::Catalog catalog_;
-  remote_log::PartitionCatalog no_segments_{{}};
+  remote_log::PartitionCatalog no_segments_{remote_log::TopicIdPartition()};
   std::shared_ptr<const broker::metadata::Image> image_;
   std::optional<std::int32_t> partition_count_;  // absent without a metadata log; 0 if the topic does not exist
   std::map<PartitionId, Result<void>> replays_;

@@ -24,6 +24,9 @@ struct TieredLog {
   remote_log::LogHistory history() const { return {epochs, Offset{INT64_MAX}}; }
 };
 
+// Sets `is_tiered` of each partition, from the metadata and from the checkpoints. open_data_directory() calls it.
+void find_tiered_partitions(DataDirectory& data);
+
 // Use it for a partition with `is_tiered`. Files that cannot be read count as absent.
 TieredLog read_tiered_log(io::FileSystem& fs, const DataDirectory& data, const PartitionOnDisk& partition);
 

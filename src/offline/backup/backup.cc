@@ -24,8 +24,10 @@
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
 #include "offline/progress.h"
+#include "offline/remote/tiered_copies.h"
 #include "offline/replica/membership.h"
 #include "offline/replica/replica_faults.h"
+#include "remote_log/catalog/metadata_record.h"
 #include "storage/directory_files.h"
 #include "storage/index/offset_index.h"
 #include "storage/index/time_index.h"
@@ -162,6 +164,10 @@ class Backup {
                                      : Error{Errc::limit,
                                              "the broker is compacting logs faster than they can be copied. Try again "
                                              "later, or stop the broker first"};
+    }
+    if (copied && data_.in_use()) {
+      const Result<std::size_t> first = begin_catalog_again();
+      copied = first ? copy_from(*first) : Result<void>(first.error());
     }
     progress.clear();
     if (!copied) return undo(session_.files, made, copied.error());
@@ -307,13 +313,36 @@ class Backup {
       const bool is_cleaned =
           status ? is_resized : has_older.contains(partition) || task.from.ends_with(storage::kSwapSuffix);
       if (status) has_older.insert(partition);
-      if (is_cleaned) cleaned.emplace(partition, task);
+      // Local retention can roll and delete the active segment of a tiered log, and the copy would then lack its end.
+      const bool has_lost_end = task.is_gone && task.is_active && is_tiered(task);
+      if (is_cleaned || has_lost_end) cleaned.emplace(partition, task);
     }
+    return begin_again(cleaned);
+  }
+
+  bool is_tiered(const Task& task) const {
+    return std::ranges::any_of(data_.partitions, [&](const PartitionOnDisk& partition) {
+      return partition.is_tiered && partition.directory == io::parent_of(task.from);
+    });
+  }
+
+  // The catalog of remote segments is copied last, so that it lists every segment that has left the disk meanwhile.
+  Result<std::size_t> begin_catalog_again() {
+    std::map<std::string, Task> catalog;
+    for (const Task& task : tasks_) {
+      const auto name = storage::parse_partition_directory(io::file_name(io::parent_of(task.name)));
+      if (name && name->partition.topic == remote_log::kMetadataTopic) catalog.emplace(io::parent_of(task.name), task);
+    }
+    return begin_again(catalog);
+  }
+
+  // `partitions` has one task of each, by its name in the backup. Returns the index of the first new task.
+  Result<std::size_t> begin_again(const std::map<std::string, Task>& partitions) {
     std::erase_if(tasks_, [&](const Task& task) {
-      return std::ranges::any_of(cleaned, [&](const auto& entry) { return task.name.starts_with(entry.first + "/"); });
+      return std::ranges::any_of(partitions, [&](const auto& entry) { return task.name.starts_with(entry.first + "/"); });
     });
     const std::size_t first = tasks_.size();
-    for (const auto& [partition, task] : cleaned) {
+    for (const auto& [partition, task] : partitions) {
       TRY(session_.files.remove_directory_tree(io::join(to_, partition)));
       TRY(list(io::Path(io::parent_of(task.from)), partition, task.log_dir, 1));
     }
@@ -462,6 +491,7 @@ Result<int> copy_node(const Options& options, Session& session, const DataDirect
     if (warning) session.err.print("cordwood backup: {}\n", *warning);
   }
   tell_absent_log_dirs(session, data);
+  warn_of_remote_records(session, data);
   if (data.metadata_dir.empty() && !data.log_dirs.front().is_of_zookeeper) {
     session.err.print(
         "cordwood backup: no metadata log was found. If it is in a separate directory, pass both: DIR,METADATA\n");
@@ -532,6 +562,7 @@ extern const cli::Command backup_command{
         "originals. Use --copy for an independent copy.\n"
         "You can back up a running broker. The result is what a crash at that moment would leave. Logs that "
         "are compacted during the backup are copied again.\n"
+        "Of a tiered topic, the backup has the local segments and the catalog, but not the remote objects.\n"
         "Stray partitions are included. Deleted partitions and unfinished moves are skipped with a warning.\n"
         "The data directory of 'cordwood --brokers N' is copied whole: first the brokers, then the controller.",
     .grammar = &kBackupGrammar,

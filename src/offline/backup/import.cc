@@ -10,6 +10,7 @@
 #include "broker/metadata/topic_name.h"
 #include "command/command.h"
 #include "command/help.h"
+#include "command/remote_options.h"
 #include "datadir/data_directory.h"
 #include "datadir/named_paths.h"
 #include "datadir/rendering.h"
@@ -20,6 +21,7 @@
 #include "offline/file_modes.h"
 #include "offline/opened_logs.h"
 #include "offline/preflight_gate.h"
+#include "offline/remote/store_import.h"
 #include "offline/replica/membership.h"
 #include "offline/replica/replica_faults.h"
 #include "storage/check/partition_check.h"
@@ -40,6 +42,17 @@ using cli::Session;
 constexpr cli::OptionSpec kImportOptions[] = {
     {.name = "keep-all",
      .help = "discard the topics' own retention settings and cleanup.policy, so that no record is deleted"},
+    cli::kRemoteStorageOption,
+    cli::kRemoteConfigOption,
+    {.name = "topic-id",
+     .argument = "ID",
+     .help = "which topic to import, if the store has several with the same name",
+     .repeatable = true},
+    {.name = "partitions",
+     .argument = "N",
+     .help = "partition count of a topic from the store (default: its highest partition there, plus one)"},
+    {.name = "accept-loss", .help = "import a tiered topic although some of its remote records are missing"},
+    {.name = "dry-run", .help = "show what would be imported without changing anything", .letter = 'n'},
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
@@ -47,14 +60,15 @@ constexpr cli::Positional kImportPositionals[] = {
     {.name = "DIR",
      .help = "log directory to import into; it must contain the metadata log, and its broker must be stopped"},
     {.name = "PARTITION",
-     .help = "partition directory to import, such as /mnt/old/orders-0; it may end in -stray or -delete",
+     .help = "partition directory to import, such as /mnt/old/orders-0; it may end in -stray or -delete. With a "
+             "store, it may also be the name of a topic there",
      .repeatable = true},
 };
 constexpr cli::Grammar kImportGrammar{
     .habit = cli::Habit::own, .options = kImportOptions, .positionals = kImportPositionals};
 
 struct Imported {
-  io::Path from;
+  io::Path from;  // empty if all its records come from the store
   TopicPartition partition;
   std::optional<Uuid> topic_id;  // as its directory has it
   io::Path log_dir;              // where its checkpoints and metadata log are, if it still has any
@@ -151,16 +165,47 @@ Result<void> require_one_topic_per_name(io::FileSystem& fs, const std::vector<Im
   return {};
 }
 
-Result<std::vector<Imported>> import_sources(Session& session, const DataDirectory& data,
-                                             const std::vector<std::string>& paths) {
+Result<void> require_new_topic(io::FileSystem& fs, const DataDirectory& data, const Imported& source) {
+  if (data.image->topic(source.partition.topic) != nullptr) {
+    const char* advice = source.from.ends_with("-delete")
+                             ? ". Move the -delete directories out of the log directory, because a running broker "
+                               "removes them. Then delete the topic, and import them again"
+                             : "";
+    return Error{Errc::exists, fmt::format("topic {} already exists{}", source.partition.topic, advice)};
+  }
+  // The producer ids in its records are not renumbered, so they would name this broker's own producers.
+  if (source.partition.topic == metadata::kTransactionState && data.image->next_producer_id > 0) {
+    return Error{Errc::invalid, fmt::format("{} cannot be imported, because this broker has already handed out "
+                                            "producer ids. Import the other partitions without it",
+                                            source.from)};
+  }
+  if (source.partition.topic == remote_log::kMetadataTopic) {
+    return Error{Errc::invalid, fmt::format("{} cannot be imported, because this broker would then delete the remote "
+                                            "segments of another one. Import the other partitions without it",
+                                            source.from)};
+  }
+  const io::Path target = io::join(data.first_partition_dir(), source.partition.to_string());
+  if (TRY(fs.exists(target))) return Error{Errc::exists, fmt::format("{} already exists", target)};
+  return {};
+}
+
+Result<std::vector<Imported>> import_sources(Session& session, const DataDirectory& data, StoreImport& store,
+                                             const std::vector<std::string>& words) {
   io::FileSystem& fs = session.files;
   std::vector<Imported> sources;
-  for (std::string path : paths) {
+  std::vector<std::string> stored_topics;
+  for (std::string path : words) {
+    if (store.is_topic(path)) {
+      TRY(require_new_topic(fs, data, {.partition = {path, PartitionId{0}}}));
+      stored_topics.push_back(path);
+      continue;
+    }
     while (path.size() > 1 && path.back() == '/') path.pop_back();
     const auto name = storage::parse_partition_directory(io::file_name(path));
     if (!name)
       return Error{Errc::invalid, fmt::format("{} is not a partition directory: its name must have the "
-                                              "form TOPIC-PARTITION",
+                                              "form TOPIC-PARTITION. To import a topic from a store, add "
+                                              "--remote-storage URL",
                                               path)};
     if (!TRY(fs.status(path)).is_directory) return Error{Errc::invalid, fmt::format("{} is not a directory", path)};
     if (storage::partition_of_cut(TRY(fs.canonical(path)))) {
@@ -183,22 +228,19 @@ Result<std::vector<Imported>> import_sources(Session& session, const DataDirecto
     }
     source.log_dir = TRY(log_dir_of_source(fs, path));
     TRY(expect_complete_copy(fs, source.log_dir));
-    if (data.image->topic(source.partition.topic) != nullptr) {
-      const char* advice = path.ends_with("-delete")
-                               ? ". Move the -delete directories out of the log directory, because a running broker "
-                                 "removes them. Then delete the topic, and import them again"
-                               : "";
-      return Error{Errc::exists, fmt::format("topic {} already exists{}", source.partition.topic, advice)};
-    }
-    // The producer ids in its records are not renumbered, so they would name this broker's own producers.
-    if (source.partition.topic == metadata::kTransactionState && data.image->next_producer_id > 0) {
-      return Error{Errc::invalid, fmt::format("{} cannot be imported, because this broker has already handed out "
-                                              "producer ids. Import the other partitions without it",
-                                              path)};
-    }
-    const io::Path target = io::join(data.first_partition_dir(), source.partition.to_string());
-    if (TRY(fs.exists(target))) return Error{Errc::exists, fmt::format("{} already exists", target)};
+    TRY(require_new_topic(fs, data, source));
     sources.push_back(std::move(source));
+  }
+  std::vector<io::Path> source_dirs;
+  std::set<TopicPartition> from_directories;
+  for (const Imported& source : sources) {
+    source_dirs.push_back(source.from);
+    from_directories.insert(source.partition);
+  }
+  TRY(store.add_heads(source_dirs));
+  for (const remote_log::TopicIdPartition& stored : TRY(store.add_topics(stored_topics, from_directories))) {
+    sources.push_back({.partition = stored.name, .topic_id = stored.topic_id});
+    TRY(require_new_topic(fs, data, sources.back()));
   }
   TRY(require_one_topic_per_name(fs, sources));
   TRY(recover_topic_ids(session, sources));
@@ -219,20 +261,27 @@ bool is_imported(std::string_view name) {
   return name == storage::kLeaderEpochCheckpoint;
 }
 
-Result<void> copy_partitions(Session& session, const io::Path& log_dir, const std::vector<Imported>& sources) {
+Result<void> copy_files_of(io::FileSystem& fs, const Imported& source, const io::Path& target) {
+  TRY(create_directory_like(fs, source.from, target));
+  const CurrentFiles files = TRY(current_files(fs, source.from));
+  for (const io::DirectoryEntry& entry : files.entries) {
+    TRY(expect_reachable(source.from, entry));
+    if (entry.kind != io::DirectoryEntry::Kind::file || !is_imported(entry.name)) continue;
+    const io::Path from = files.path_of(source.from, entry.name);
+    const ByteCount size = TRY(fs.status(from)).size;
+    TRY(copy_file(fs, from, io::join(target, entry.name), size, CopyUse::broker));
+  }
+  return {};
+}
+
+Result<void> copy_partitions(Session& session, StoreImport& store, const io::Path& log_dir,
+                             const std::vector<Imported>& sources) {
   io::FileSystem& fs = session.files;
+  TRY(store.download_into(log_dir));
   std::map<TopicPartition, io::Path> copies;
   for (const Imported& source : sources) {
     const io::Path target = io::join(log_dir, source.partition.to_string());
-    TRY(create_directory_like(fs, source.from, target));
-    const CurrentFiles files = TRY(current_files(fs, source.from));
-    for (const io::DirectoryEntry& entry : files.entries) {
-      TRY(expect_reachable(source.from, entry));
-      if (entry.kind != io::DirectoryEntry::Kind::file || !is_imported(entry.name)) continue;
-      const io::Path from = files.path_of(source.from, entry.name);
-      const ByteCount size = TRY(fs.status(from)).size;
-      TRY(copy_file(fs, from, io::join(target, entry.name), size, CopyUse::broker));
-    }
+    if (!source.from.empty()) TRY(copy_files_of(fs, source, target));
     if (source.topic_id) TRY(storage::write_partition_metadata(fs, target, *source.topic_id));
     TRY(fs.sync_directory(target));
     copies.emplace(source.partition, target);
@@ -262,7 +311,9 @@ Result<void> remove_checkpoint_entries(io::FileSystem& fs, const io::Path& log_d
 // Returns the metadata of the log directories that the partitions are in, if they are still in one.
 std::vector<std::shared_ptr<const metadata::Image>> origins_of(Session& session, const std::vector<Imported>& sources) {
   std::set<io::Path> log_dirs;
-  for (const Imported& source : sources) log_dirs.insert(source.log_dir);
+  for (const Imported& source : sources) {
+    if (!source.from.empty()) log_dirs.insert(source.log_dir);
+  }
   std::vector<std::shared_ptr<const metadata::Image>> origins;
   for (const io::Path& log_dir : log_dirs) {
     const auto image = read_origin_metadata(session.files, log_dir);
@@ -273,11 +324,11 @@ std::vector<std::shared_ptr<const metadata::Image>> origins_of(Session& session,
   return origins;
 }
 
-Result<void> take_over_sources(Session& session, TopicTakeover& takeover, const io::Path& log_dir,
+Result<void> take_over_sources(Session& session, TopicTakeover& takeover, StoreImport& store, const io::Path& log_dir,
                                const std::vector<Imported>& sources, OwnRetention retention) {
   io::FileSystem& fs = session.files;
   const auto prepare = [&]() -> Result<std::vector<std::string>> {
-    TRY(copy_partitions(session, log_dir, sources));
+    TRY(copy_partitions(session, store, log_dir, sources));
     TRY(remove_checkpoint_entries(fs, log_dir, sources));
     // Without the mark every log is checked from its recovery point on, and the imported ones from their first batch.
     TRY(storage::remove_clean_shutdown(fs, log_dir));
@@ -300,7 +351,12 @@ Result<void> take_over_sources(Session& session, TopicTakeover& takeover, const 
 
 // Records that were deleted stay deleted. Only the log directory that the partition lies in knows of them, if it still
 // lies in one.
-Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, storage::PartitionLog& log) {
+Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, const StoreImport& store,
+                            storage::PartitionLog& log) {
+  if (const ListedLog* stored = store.planned(source.partition)) {
+    log.set_high_watermark(log.log_end_offset());
+    return log.advance_log_start(stored->start);
+  }
   if (!source.is_served()) return {};
   const auto starts = TRY(storage::read_offset_checkpoint(fs, io::join(source.log_dir, storage::kLogStartCheckpoint)));
   const auto start = starts.find(source.partition);
@@ -313,6 +369,7 @@ void warn_of_replicas(Session& session, const std::vector<Imported>& sources) {
   std::map<io::Path, std::vector<TopicPartition>> by_log_dir;
   std::vector<std::string> warnings;
   for (const Imported& source : sources) {
+    if (source.from.empty()) continue;
     by_log_dir[source.log_dir].push_back(source.partition);
     if (source.from.ends_with("-future")) {
       warnings.push_back(fmt::format("{} is {}, so it may lack records", source.from,
@@ -326,6 +383,54 @@ void warn_of_replicas(Session& session, const std::vector<Imported>& sources) {
       warnings.push_back(std::move(warning));
   }
   for (const std::string& warning : warnings) session.err.print("cordwood import: {}\n", warning);
+}
+
+struct ImportedLog {
+  Uuid topic_id;
+  Offset start;
+  Offset end;
+  ByteCount size;
+};
+
+void print_imported(const Options& options, Session& session, const TopicPartition& partition, const StoreImport& store,
+                    const ImportedLog& log) {
+  if (!options.has("json")) {
+    session.out.print("{}: {} with log start {}, log end {}, {}, topic id {}\n", partition.to_string(),
+                      options.has("dry-run") ? "would be imported" : "imported", log.start, log.end,
+                      human_size(log.size), log.topic_id.to_string());
+    return;
+  }
+  std::string out;
+  JsonLine line(out);
+  line.text("topic", partition.topic).number("partition", partition.partition.value);
+  line.text("topic_id", log.topic_id.to_string()).number("log_start_offset", log.start.value);
+  line.number("log_end_offset", log.end.value).number("size_bytes", log.size.value);
+  store.add_fields(partition, line);
+  line.end();
+  session.out.write(out);
+}
+
+Result<int> preview_import(const Options& options, Session& session, StoreImport& store,
+                           const std::vector<Imported>& sources) {
+  TRY(store.download_into(std::nullopt));
+  for (const Imported& source : sources) {
+    ImportedLog log{.topic_id = source.topic_id.value_or(kZeroUuid)};
+    if (!source.from.empty()) {
+      const auto context = storage::context_at_next_start(session.files, source.log_dir, source.partition);
+      const storage::PartitionCheck check = TRY(storage::check_partition(session.files, source.from, context));
+      log.start = source.is_served() ? std::max(check.log_start, context.log_start) : check.log_start;
+      log.end = check.log_end;
+      log.size = check.bytes;
+    }
+    if (const DownloadedLog* downloaded = store.downloaded(source.partition)) {
+      log.start = store.planned(source.partition)->start;
+      log.end = std::max(log.end, downloaded->end);
+      log.size += downloaded->size;
+    }
+    print_imported(options, session, source.partition, store, log);
+  }
+  session.err.print("cordwood import: nothing was changed (--dry-run)\n");
+  return store.has_lost_records() ? 1 : 0;
 }
 
 Result<int> import_directories(const Options& options, Session& session) {
@@ -348,17 +453,17 @@ Result<int> import_directories(const Options& options, Session& session) {
                              data.log_dirs.front().path, membership.node_id)};
   }
   TRY(require_safe_metadata_change(session, data));
-  const auto sources = TRY(import_sources(session, data, {options.words().begin() + 1, options.words().end()}));
-  std::vector<io::Path> source_dirs;
-  for (const Imported& source : sources) source_dirs.push_back(source.from);
-  TRY(require_complete_partitions(session, source_dirs));
+  StoreImport store = TRY(StoreImport::open(options, session));
+  const auto sources = TRY(import_sources(session, data, store, {options.words().begin() + 1, options.words().end()}));
   warn_of_replicas(session, sources);
   const io::Path& log_dir = data.first_partition_dir();
+  TRY(store.require_space(log_dir));
+  if (options.has("dry-run")) return preview_import(options, session, store, sources);
   const OwnRetention retention = options.has("keep-all") ? OwnRetention::drop : OwnRetention::carry_over;
   OpenedLogs::Wish wish;
   wish.before_load = [&](storage::LogManager& manager, const storage::LogEnvironment& environment) -> Result<void> {
     TopicTakeover takeover = TRY(TopicTakeover::open(environment, manager, data.config.node_id, data.metadata_dir));
-    return take_over_sources(session, takeover, log_dir, sources, retention);
+    return take_over_sources(session, takeover, store, log_dir, sources, retention);
   };
   const auto logs = TRY(OpenedLogs::open(fs, session, data, std::move(wish)));
   for (const std::string& line : logs->complaints()) {
@@ -366,7 +471,7 @@ Result<int> import_directories(const Options& options, Session& session) {
   }
   const bool has_coordinator_state = std::ranges::any_of(
       sources, [](const Imported& source) { return source.partition.topic == metadata::kTransactionState; });
-  int code = 0;
+  int code = store.has_lost_records() ? 1 : 0;
   for (const Imported& source : sources) {
     const auto log = TRY(logs->find(source.partition));
     const auto is_hole = [](const storage::RecoveryVerdict& verdict) {
@@ -379,7 +484,7 @@ Result<int> import_directories(const Options& options, Session& session) {
           source.from);
       code = 1;
     }
-    if (const Result<void> kept = keep_log_start(fs, source, *log); !kept) {
+    if (const Result<void> kept = keep_log_start(fs, source, store, *log); !kept) {
       session.err.print("cordwood import: {}: deleted records may be visible again: {}\n", source.partition.to_string(),
                         kept.error().message());
     }
@@ -388,22 +493,12 @@ Result<int> import_directories(const Options& options, Session& session) {
         session.err.print("cordwood import: {}\n", warning);
       }
     }
-    const std::string topic_id = log->topic_id().value_or(kZeroUuid).to_string();
-    if (options.has("json")) {
-      std::string out;
-      JsonLine line(out);
-      line.text("topic", source.partition.topic).number("partition", source.partition.partition.value);
-      line.text("topic_id", topic_id).number("log_start_offset", log->log_start_offset().value);
-      line.number("log_end_offset", log->log_end_offset().value).number("size_bytes", log->size().value);
-      line.end();
-      session.out.write(out);
-    } else {
-      session.out.print("{}: imported with log start {}, log end {}, {}, topic id {}\n", source.partition.to_string(),
-                        log->log_start_offset(), log->log_end_offset(), human_size(log->size()), topic_id);
-    }
+    print_imported(options, session, source.partition, store,
+                   {log->topic_id().value_or(kZeroUuid), log->log_start_offset(), log->log_end_offset(), log->size()});
   }
   TRY(logs->close());
   for (const Imported& source : sources) {
+    if (source.from.empty()) continue;
     TRY(copy_file_modes(fs, source.from, io::join(log_dir, source.partition.to_string())));
   }
   return code;
@@ -417,14 +512,18 @@ int run_import(const cli::Command& self, const cli::Words& words, Session& sessi
 
 extern const cli::Command import_command{
     .name = "import",
-    .summary = "import partition directories from another broker as topics",
+    .summary = "import topics from another broker's partition directories or from a remote store",
     .details =
         "The partitions are copied into the first log directory and keep their file permissions. The topics keep "
         "their ids, and the broker must not have a topic with the same name or id. If the source directory has a "
         "metadata log, the topics also keep their partition count and their own settings.\n"
         "The broker's defaults never delete imported records: a topic without its own values gets retention.ms=-1, "
         "retention.bytes=-1 and cleanup.policy=delete. Producer ids that this broker has already assigned are "
-        "replaced in the copy.",
+        "replaced in the copy.\n"
+        "If --remote-storage or --config names a store, a topic's uploaded records can be imported from the store "
+        "alone, and the directory of a tiered partition gets its remote records too. They are downloaded with their "
+        "offsets, and the store is only read. A transaction without a marker there is aborted. The exit code is 1 if "
+        "records are known to be lost.",
     .grammar = &kImportGrammar,
     .run = run_import,
 };

@@ -34,6 +34,7 @@
 #include "offline/file_modes.h"
 #include "offline/preflight_gate.h"
 #include "offline/progress.h"
+#include "offline/remote/tiered_copies.h"
 #include "offline/replica/membership.h"
 #include "offline/replica/replica_faults.h"
 #include "storage/checkpoint_file.h"
@@ -139,25 +140,13 @@ class Restore {
     return partitions;
   }
 
-  // Rejects partitions of tiered topics, whose remote records are not in the backup.
-  Result<void> require_complete(const std::set<TopicPartition>& partitions) const {
+  std::vector<io::Path> sources() const {
     std::vector<io::Path> log_dirs;
-    std::vector<io::Path> partition_dirs;
-    for (std::size_t i = 0; i < targets_.size(); ++i) {
-      log_dirs.push_back(source(i));
-      for (const TopicPartition& partition : partitions) {
-        io::Path directory = io::join(source(i), partition.to_string());
-        if (TRY(fs_.exists(directory))) partition_dirs.push_back(std::move(directory));
-      }
-    }
-    return require_complete_partitions(session_, partition_dirs, log_dirs);
+    for (std::size_t i = 0; i < targets_.size(); ++i) log_dirs.push_back(source(i));
+    return log_dirs;
   }
 
-  Membership membership_of_backup() const {
-    std::vector<io::Path> sources;
-    for (std::size_t i = 0; i < targets_.size(); ++i) sources.push_back(source(i));
-    return Membership::of(fs_, sources);
-  }
+  Membership membership_of_backup() const { return Membership::of(fs_, sources()); }
 
   // Without metadata, the backup may be that of a member. A single node ignores the marks.
   Result<void> restore_everything(NodeRole role) {
@@ -175,6 +164,7 @@ class Restore {
                        io::join(backup_, file->entry->name)));
     }
     TRY(lower_checkpoints());
+    TRY(mark_copy_as_sharing(session_, "restore", targets_));
     return may_be_member ? copy_clean_shutdowns_without_epoch() : Result<void>();
   }
 
@@ -680,7 +670,6 @@ Result<int> restore_topics_into_member(const cli::Options& options, cli::Session
   Restore restore(session, options.words()[0], manifest,
                   std::vector<io::Path>(static_cast<std::size_t>(manifest.log_dirs)));
   const std::set<TopicPartition> partitions = TRY(partitions_to_restore(options, restore));
-  TRY(restore.require_complete(partitions));
   const ReplicaCopies copies = TRY(restore.restore_replicas(partitions, member, log_dirs));
   for (const std::string& skipped : copies.skipped) print_restore_note(session, skipped);
   if (copies.restored.empty()) return Error{Errc::invalid, "no partition was restored"};
@@ -712,10 +701,10 @@ Result<int> restore_backup(const cli::Options& options, cli::Session& session) {
   }
   TRY(require_directory_count(static_cast<std::size_t>(manifest.log_dirs), targets.size()));
   Restore restore(session, words[0], manifest, targets);
-  const std::set<TopicPartition> partitions = TRY(partitions_to_restore(options, restore));
+  std::set<TopicPartition> partitions = TRY(partitions_to_restore(options, restore));
   for (const io::Path& target : targets) TRY(expect_nothing_at(session.files, target));
   if (!is_whole) {
-    TRY(restore.require_complete(partitions));
+    TRY(choose_local_partitions(session.files, restore.sources(), partitions));
     restore.warn_of_replicas(restore.membership_of_backup(), partitions);
   }
 
@@ -744,7 +733,7 @@ extern const cli::Command restore_command{
         "Every file is checked against the manifest while it is copied, and keeps its permissions. Leader epochs and "
         "producer ids skip ahead, so that running clients notice the restore. The replicas of a cluster member are "
         "marked instead, so that they catch up before they lead. The backup of a whole 'cordwood --brokers N' "
-        "directory brings back every node.\n"
+        "directory brings back every node. A restored broker deletes no remote object of the original.\n"
         "If you name topics, they keep their ids. If the backup has a metadata log, they also keep their partition "
         "count and their own settings. The broker's defaults never delete their records: a topic without its own "
         "values gets retention.ms=-1, retention.bytes=-1 and cleanup.policy=delete.",

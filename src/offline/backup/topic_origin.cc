@@ -26,7 +26,9 @@ bool is_retention_setting(std::string_view key) {
 
 // Returns why the setting is not carried over, or nothing if it is.
 std::optional<std::string> reason_to_leave_behind(const std::string& key, const std::string& value) {
-  if (key.starts_with("remote.") || key.starts_with("local.retention.")) return "Cordwood has no tiered storage";
+  if (key.starts_with("remote.") || key.starts_with("local.retention.")) {
+    return "the copy has all its records on the disk";
+  }
   if (key.ends_with(".replication.throttled.replicas")) return "it names replicas of the old cluster";
   return broker::configs::validate_topic_configs(broker::Config(), broker::metadata::Image(), {{key, value}});
 }

@@ -19,6 +19,8 @@
 #include "offline/change/change_running.h"
 #include "offline/change/inspector_client.h"
 #include "offline/opened_logs.h"
+#include "offline/remote/offline_retention.h"
+#include "offline/remote/remote_tier.h"
 #include "offline/replica/member_logs.h"
 #include "storage/check/partition_check.h"
 #include "storage/cleaner/cleanable.h"
@@ -392,8 +394,13 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
     session.err.flush();
   }
   std::int64_t untouched = 0;
+  const RemoteTier tier = command == "retain" ? RemoteTier::read(files, data) : RemoteTier();
   const ChangeOpenLog change_log = [&](const storage::LogEnvironment& environment, storage::PartitionLog& log,
                                        const PartitionOnDisk& partition) {
+    if (const TieredLog* tiered = tier.log_in(partition.directory)) {
+      const std::string note = prepare_local_retention(files, data, membership, tier.segments_of(*tiered), log);
+      session.err.print("cordwood retain: {}: {}\n", log.partition().to_string(), note);
+    }
     const Changing changing{{session, command, options.has("json")},
                             data,
                             environment,

@@ -10,6 +10,7 @@
 #include "broker/configs/topic_configs.h"
 #include "command/command.h"
 #include "command/help.h"
+#include "command/remote_options.h"
 #include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
 #include "datadir/rendering.h"
@@ -19,6 +20,8 @@
 #include "offline/check/start_forecast.h"
 #include "offline/check/trial_start.h"
 #include "offline/opened_logs.h"
+#include "offline/remote/explain_tiers.h"
+#include "offline/remote/offline_retention.h"
 #include "offline/replica/membership.h"
 #include "offline/replica/replica_faults.h"
 #include "offline/time_option.h"
@@ -27,6 +30,7 @@
 #include "storage/index/lookup_trace.h"
 #include "storage/log/retention.h"
 #include "storage/log/retention_preview.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/recovery/recovery_verdict.h"
 
 namespace cordwood::offline {
@@ -38,7 +42,7 @@ using cli::Session;
 constexpr cli::OptionSpec kExplainOptions[] = {
     {.name = "config",
      .argument = "FILE",
-     .help = "the broker's server.properties, for its default topic settings",
+     .help = "the broker's server.properties, for its default topic settings and its remote storage",
      .letter = 'c'},
     {.name = "at",
      .argument = "TIME",
@@ -48,6 +52,7 @@ constexpr cli::OptionSpec kExplainOptions[] = {
     {.name = "timestamp",
      .argument = "TIME",
      .help = "with lookup: find the first record at or after this time, written as for --at"},
+    cli::kRemoteStorageOption,
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
@@ -79,11 +84,24 @@ struct Explaining {
   const DataDirectory& data;
   TimestampMs now;
   bool json = false;
+  const RemoteTier& tier;
+
+  // Absent unless the log is tiered.
+  std::optional<TierExplanation> tiers_of(const storage::PartitionLog& log) const {
+    const TieredLog* files = tier.log_in(log.directory());
+    if (files == nullptr) return std::nullopt;
+    return TierExplanation{session, tier, *files, log, now, json};
+  }
 };
 
+std::string describe_start(const storage::PartitionLog& log) {
+  if (!log.tiering().is_tiered()) return fmt::format("log start {}", log.log_start_offset());
+  return fmt::format("log start {}, local start {}", log.log_start_offset(), log.tiering().local_start_offset());
+}
+
 void print_heading(const Explaining& e, const storage::PartitionLog& log) {
-  e.session.out.print("{}: log start {}, high watermark {}, log end {}, {} in {}\n", log.partition().to_string(),
-                      log.log_start_offset(), log.high_watermark(), log.log_end_offset(), human_size(log.size()),
+  e.session.out.print("{}: {}, high watermark {}, log end {}, {} in {}\n", log.partition().to_string(),
+                      describe_start(log), log.high_watermark(), log.log_end_offset(), human_size(log.size()),
                       counted(static_cast<std::int64_t>(log.segments().size()), "segment"));
 }
 
@@ -95,8 +113,14 @@ JsonLine explain_line(std::string& out, const char* what, const TopicPartition& 
 
 Result<void> explain_retention_of(const Explaining& e, const storage::PartitionLog& log) {
   const auto verdicts = TRY(log.explain_retention(e.now));
+  if (!e.json) print_heading(e, log);
+  if (const std::optional<TierExplanation> tiers = e.tiers_of(log)) {
+    if (const Result<void> explained = explain_remote_retention(*tiers); !explained) {
+      e.session.err.print("cordwood explain: {}: no segment counts as uploaded, because {}\n",
+                          log.partition().to_string(), explained.error().message());
+    }
+  }
   if (!e.json) {
-    print_heading(e, log);
     for (const storage::RetentionVerdict& verdict : verdicts) {
       e.session.out.print("  {}\n", storage::describe_preview(verdict));
     }
@@ -182,6 +206,7 @@ void explain_start_of(const Explaining& e, const storage::PartitionLog& log, con
     std::string out;
     JsonLine line = explain_line(out, "start", log.partition());
     line.number("log_start_offset", log.log_start_offset().value).number("log_end_offset", log.log_end_offset().value);
+    line.number("local_start_offset", log.tiering().local_start_offset().value);
     line.number("segments_recovered", report.segments_recovered).number("bytes_cut", report.bytes_cut.value);
     line.raw("verdicts", verdicts + "]");
     line.end();
@@ -194,7 +219,7 @@ void explain_start_of(const Explaining& e, const storage::PartitionLog& log, con
                                             counted(report.segments_recovered, "segment would be", "segments would be"))
                           : clean ? std::string("no recovery is needed after a clean shutdown")
                                   : std::string("there is no data to check after the recovery point");
-  e.session.out.print("{}: log start {}, log end {}; {}\n", log.partition().to_string(), log.log_start_offset(),
+  e.session.out.print("{}: {}, log end {}; {}\n", log.partition().to_string(), describe_start(log),
                       log.log_end_offset(), how);
   for (const storage::RecoveryVerdict& verdict : report.verdicts)
     e.session.out.print("  {}\n", storage::describe(verdict));
@@ -245,7 +270,16 @@ Result<void> explain_lookup_of(const Explaining& e, const storage::PartitionLog&
   std::optional<record::BatchHeader> batch;
   bool in_range = true;
   std::optional<storage::FoundRecord> record;
-  if (target.timestamp) {
+  std::optional<RemoteLookup> remote;
+  if (const std::optional<TierExplanation> tiers = e.tiers_of(log)) {
+    remote = TRY(target.timestamp ? look_up_remotely(*tiers, *target.timestamp, trace)
+                                  : look_up_remotely(*tiers, *target.offset, trace));
+  }
+  if (remote) {
+    says = remote->says;
+    batch = remote->batch;
+    record = remote->record;
+  } else if (target.timestamp) {
     record = TRY(log.find_by_timestamp(*target.timestamp, &trace));
     says = record
                ? fmt::format("offset {}, with timestamp {}", record->offset, storage::describe_time(record->timestamp))
@@ -278,7 +312,7 @@ Result<void> explain_lookup_of(const Explaining& e, const storage::PartitionLog&
   JsonLine line = explain_line(out, "lookup", log.partition());
   line.optional("offset", target.offset ? std::optional(target.offset->value) : std::nullopt);
   line.optional("timestamp_ms", target.timestamp ? std::optional(target.timestamp->value) : std::nullopt);
-  line.boolean("in_range", in_range).raw("steps", trace_as_json(trace));
+  line.boolean("in_range", in_range).boolean("remote", remote.has_value()).raw("steps", trace_as_json(trace));
   line.number("bytes_read", trace.bytes().value).number("reads", trace.reads());
   line.optional("base_offset", batch ? std::optional(batch->base_offset.value) : std::nullopt);
   line.optional("last_offset", batch ? std::optional(batch->last_offset().value) : std::nullopt);
@@ -458,7 +492,11 @@ Result<int> explain_directory(const Options& options, Session& outer) {
   DataDirectory data = TRY(open_data_directory(overlay, options.words()[1], *config));
   const std::vector<std::string> choices(options.words().begin() + 2, options.words().end());
   const ReadChoice choice = TRY(choose_to_read(data, choices));
-  const Explaining explaining{session, data, clock.now(), options.has("json")};
+  // Without the file, nothing says that the broker lacks a store.
+  if (!*config || options.has("remote-storage")) data.config.remote_log.is_enabled = true;
+  const RemoteTier tier = what == "lookup" ? TRY(RemoteTier::open(options, outer, "explain", data))
+                                           : RemoteTier::read(outer.files, data);
+  const Explaining explaining{session, data, clock.now(), options.has("json"), tier};
   for (const PartitionOnDisk* skipped : choice.skipped) {
     session.err.print("cordwood explain: {}\n", describe_skipped(*skipped));
   }
@@ -505,6 +543,9 @@ Result<int> explain_directory(const Options& options, Session& outer) {
   for (const PartitionOnDisk* partition : partitions) {
     if (session.out.failed() || session.interrupted) break;
     auto log = logs->find(partition->partition);
+    if (const TieredLog* tiered = tier.log_in(partition->directory); log && tiered != nullptr) {
+      if (const auto catalog = tier.segments_of(*tiered)) apply_catalog(**log, **catalog);
+    }
     const Result<void> explained = log ? explain_log(explaining, what, **log, *partition, target) : Result<void>(log.error());
     if (!explained) session.err.print("cordwood explain: skipped: {}\n", explained.error().message());
   }
@@ -526,7 +567,9 @@ extern const cli::Command explain_command{
         "where that setting comes from.\n"
         "'explain compaction' shows whether each log is due for compaction, and why.\n"
         "'explain lookup' shows how an offset or a timestamp is found in the indexes and segments.\n"
-        "'explain start' shows what the next start would recover, truncate or reject.",
+        "'explain start' shows what the next start would recover, truncate or reject.\n"
+        "For a tiered topic, 'explain retention' also covers the remote segments, and shows why a segment is not "
+        "uploaded yet. Only 'explain lookup' reads the store.",
     .grammar = &kExplainGrammar,
     .run = run_explain,
 };

@@ -153,7 +153,7 @@ std::vector<storage::CheckFinding> find_missing_segments(const TopicPartition& p
   const Offset log_start = checkpointed(checkpoints.log_starts, partition).value_or(Offset{0});
 
   // After a crash, the checkpointed start may lag behind retention. Only tiered logs have an entry of 0.
-  if (checkpoints.has_clean_shutdown && log_start > Offset{0} && !segments.empty() &&
+  if (!check.is_tiered && checkpoints.has_clean_shutdown && log_start > Offset{0} && !segments.empty() &&
       log_start < segments.front().base) {
     found.push_back(
         missing_range(partition, log_start, segments.front().base,

@@ -12,6 +12,7 @@
 #include "storage/index/index_builder.h"
 #include "storage/index/txn_index_audit.h"
 #include "storage/recovery/log_loader.h"
+#include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -22,26 +23,12 @@ using storage::segment_file_name;
 
 constexpr std::string_view kTemporary = ".tmp";
 constexpr std::string_view kHalfDone = "half-done";
-constexpr std::size_t kCopyPiece = 1 * MiB;
 
 bool is_log(std::string_view name) {
   return name.ends_with(storage::kLogSuffix);
 }
 bool is_txn_index(std::string_view name) {
   return name.ends_with(storage::kTxnIndexSuffix);
-}
-
-Result<void> append_range(const io::File& from, FilePosition start, FilePosition end, io::File& to, FilePosition at) {
-  ByteVector window(std::min<std::size_t>(kCopyPiece, static_cast<std::size_t>((end - start).value)));
-  while (start < end) {
-    const std::size_t wanted = std::min<std::size_t>(window.size(), static_cast<std::size_t>((end - start).value));
-    const std::size_t count = TRY(from.read_at(start, MutableBytesView(window).first(wanted)));
-    if (count != wanted) return Error{Errc::io, fmt::format("{} was truncated during the repair", from.path())};
-    TRY(to.write_at(at, BytesView(window).first(count)));
-    start += ByteCount{static_cast<std::int64_t>(count)};
-    at += ByteCount{static_cast<std::int64_t>(count)};
-  }
-  return {};
 }
 
 Result<void> write_segment(io::FileSystem& fs, const io::Path& directory, const storage::SalvagedSegment& segment) {
@@ -228,6 +215,22 @@ class Repairer {
     return false;
   }
 
+  // A start raises the log start to the first entry, so a tiered log needs the epochs of its remote records in front.
+  Result<void> write_epochs(const std::vector<storage::EpochEntry>& local) {
+    const io::Path path = io::join(directory_, storage::kLeaderEpochCheckpoint);
+    const Offset first_base = plan_.salvage.segments.empty() ? plan_.salvage.log_end : plan_.salvage.segments.front().base;
+    if (!plan_.check.is_tiered || settings_.log_start >= first_base) {
+      return storage::write_epoch_checkpoint(fs_, path, local);
+    }
+    const auto joined = storage::join_epochs(settings_.earlier_epochs, local, first_base);
+    if (joined && !joined->empty() && joined->front().start_offset < first_base) {
+      return storage::write_epoch_checkpoint(fs_, path, *joined);
+    }
+    // An empty file makes the broker take them from the catalog.
+    TRY(storage::write_remote_epoch_file(fs_, directory_, {}));
+    return storage::write_epoch_checkpoint(fs_, path, local);
+  }
+
   // A start after a clean stop: producers are read from the newest good snapshot on. Where that is not enough, one
   // after an unclean stop: it has the active segment to check, where nothing is cut any more.
   Result<Repaired> make_anew() {
@@ -237,7 +240,7 @@ class Repairer {
       std::vector<storage::EpochEntry> epochs = plan_.check.epochs;
       std::erase_if(epochs,
                     [&](const storage::EpochEntry& entry) { return entry.start_offset >= plan_.salvage.log_end; });
-      TRY(storage::write_epoch_checkpoint(fs_, io::join(directory_, storage::kLeaderEpochCheckpoint), epochs));
+      TRY(write_epochs(epochs));
     }
     storage::OpenOptions options;
     options.config = settings_.config;
@@ -254,6 +257,7 @@ class Repairer {
     storage::CheckContext context;
     context.recovery_point = repaired.log_end;
     context.log_start = repaired.log_start;
+    context.is_tiered = settings_.config.remote_storage_enable;
     repaired.check = TRY(storage::check_partition(fs_, directory_, context));
     const bool has_wrong_epochs =
         std::ranges::any_of(repaired.check.findings, [](const storage::CheckFinding& finding) {
@@ -265,7 +269,7 @@ class Repairer {
       // Batches that lay in another segment's file tell of epochs that the first check did not see.
       const std::string name = storage::kLeaderEpochCheckpoint;
       TRY(keep_original(name));
-      TRY(storage::write_epoch_checkpoint(fs_, io::join(directory_, name), repaired.check.epochs));
+      TRY(write_epochs(repaired.check.epochs));
     }
     // Recovery has rebuilt the active segment's index from a producer snapshot, which may be wrong.
     for (const auto& [base, entries] : repaired.check.right_txn_indexes) {

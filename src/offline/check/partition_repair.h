@@ -50,6 +50,8 @@ struct RepairSettings {
   Offset log_start;                 // as its checkpoint has it
   std::optional<Uuid> topic_id;     // of the metadata, for a partition.metadata that cannot be read
   std::optional<io::Path> quarantine;  // a directory for this partition's originals, made here; absent: they are copies
+  // What is known of the epochs of a tiered log. The local batches cannot show those of its remote records.
+  std::vector<storage::EpochEntry> earlier_epochs = {};
 };
 
 struct Repaired {

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <atomic>
-#include <charconv>
 #include <map>
 #include <set>
 #include <utility>
@@ -15,6 +14,7 @@
 #include "base/parallel.h"
 #include "command/command.h"
 #include "command/help.h"
+#include "command/remote_options.h"
 #include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
 #include "datadir/named_paths.h"
@@ -23,12 +23,16 @@
 #include "datadir/token_file_name.h"
 #include "datadir/unserved_partitions.h"
 #include "datadir/volume_entries.h"
+#include "offline/check/checkpoint_salvage.h"
 #include "offline/check/partition_repair.h"
 #include "offline/check/repair_report.h"
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
 #include "offline/preflight_gate.h"
 #include "offline/progress.h"
+#include "offline/remote/cluster_tiers.h"
+#include "offline/remote/remote_repair.h"
+#include "offline/remote/tiered_copies.h"
 #include "offline/replica/membership.h"
 #include "offline/replica/replica_faults.h"
 #include "storage/checkpoint_file.h"
@@ -46,7 +50,7 @@ constexpr cli::OptionSpec kRepairOptions[] = {
      .help = "on a cluster member, give up corrupt and missing records because no other replica has them"},
     {.name = "config",
      .argument = "FILE",
-     .help = "the broker's server.properties, for its default topic settings",
+     .help = "the broker's server.properties, for its default topic settings and its remote storage",
      .letter = 'c'},
     {.name = "deep",
      .help = "also parse every record, and drop batches that have a valid checksum but invalid records"},
@@ -60,6 +64,7 @@ constexpr cli::OptionSpec kRepairOptions[] = {
     {.name = "quarantine",
      .argument = "DIR",
      .help = "directory for the original files (default: the log directory's path plus .quarantine)"},
+    cli::kRemoteStorageOption,
 };
 constexpr cli::Positional kRepairPlaces[] = {
     {.name = "DIR", .help = "log directory or partition directory", .repeatable = true}};
@@ -75,38 +80,8 @@ struct Place {
   bool is_whole = false;  // the directory itself was named
   std::vector<io::Path> partitions;
   Membership membership = {};
+  io::Path original = log_dir;  // differs once `log_dir` is a copy
 };
-
-struct CheckpointState {
-  storage::OffsetsByPartition offsets;
-  std::string mistake;  // why the file cannot be read; empty: it can
-  bool is_changed = false;
-};
-
-// The lines of a damaged checkpoint that make sense by themselves.
-storage::OffsetsByPartition readable_lines(std::string_view text) {
-  storage::OffsetsByPartition found;
-  while (!text.empty()) {
-    const std::size_t end = std::min(text.find('\n'), text.size());
-    const std::string_view line = text.substr(0, end);
-    text.remove_prefix(std::min(end + 1, text.size()));
-    const std::size_t second = line.rfind(' ');
-    const std::size_t first =
-        second == std::string_view::npos || second == 0 ? std::string_view::npos : line.rfind(' ', second - 1);
-    if (first == std::string_view::npos || first == 0) continue;
-    std::int32_t partition = -1;
-    std::int64_t offset = -1;
-    const auto whole = [](std::string_view digits, auto& number) {
-      const auto [stop, error] = std::from_chars(digits.data(), digits.data() + digits.size(), number);
-      return error == std::errc() && stop == digits.data() + digits.size();
-    };
-    if (!whole(line.substr(first + 1, second - first - 1), partition) || !whole(line.substr(second + 1), offset))
-      continue;
-    if (partition >= 0 && offset >= 0)
-      found[{std::string(line.substr(0, first)), PartitionId{partition}}] = Offset{offset};
-  }
-  return found;
-}
 
 // Returns the value for CheckContext::gapless_from. Only the metadata log can show that a topic is not compacted.
 std::optional<Offset> gapless_from(const DataDirectory& data, const TopicPartition& partition) {
@@ -150,6 +125,7 @@ class Repair {
       settings = *std::move(read);
     const std::map<io::Path, Membership> memberships = memberships_of(fs_, log_dirs, settings);
     for (Place& place : places_) place.membership = memberships.at(place.log_dir);
+    tiers_ = TRY(open_cluster_tiers(options_, session_, "repair", log_dirs));
     makes_copy_ = output.has_value();
     if (output && !is_dry_) {
       TRY(repair_copy(*output));
@@ -225,6 +201,7 @@ class Repair {
     Result<void> done = mark_incomplete_copy(fs_, to);
     if (done) done = copy_to(place, roots, to);
     if (done) done = mend(place);
+    if (done && place.is_whole) done = mark_copy_as_sharing(session_, "repair", {&to, 1});
     if (done) done = mark_complete_copy(fs_, to);
     if (!done) return undo(fs_, own_paths_in(fs_, to), done.error());
     return {};
@@ -314,7 +291,7 @@ class Repair {
                            read.error().message());
       }
       TRY(look_at_meta_properties(place.log_dir));
-      for (const char* name : kCheckpoints) checkpoints[name] = TRY(read_checkpoint(io::join(place.log_dir, name)));
+      for (const char* name : kCheckpoints) checkpoints[name] = TRY(salvage_checkpoint(fs_, io::join(place.log_dir, name)));
     }
     // The metadata log may be in another directory of the member.
     if (place.membership.is_member() && place.membership.image) data.image = place.membership.image;
@@ -354,20 +331,6 @@ class Repair {
     // Without its epoch, the controller stops counting on this broker to have every committed record (KIP-966).
     if (is_dry_ || !TRY(storage::read_clean_shutdown(fs_, place.log_dir))) return {};
     return storage::write_clean_shutdown(fs_, place.log_dir, {});
-  }
-
-  Result<CheckpointState> read_checkpoint(const io::Path& path) {
-    CheckpointState state;
-    auto read = storage::read_offset_checkpoint(fs_, path);
-    if (read) {
-      state.offsets = *std::move(read);
-      return state;
-    }
-    if (read.error().code != Errc::corrupt && read.error().code != Errc::limit) return read.error();
-    state.mistake = read.error().what;
-    const auto text = io::read_file(fs_, path);
-    if (text) state.offsets = readable_lines(as_text(*text));
-    return state;
   }
 
   // Whose log this is nobody else can tell: it is left to kafka-storage.
@@ -497,8 +460,17 @@ class Repair {
     storage::ReplicaHealth health;
     if (place.membership.is_member()) health = TRY(storage::read_replica_health(fs_, directory));
     if (context.gapless_from) context.gapless_from = std::max(*context.gapless_from, health.sparse_below);
-    const PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
+    const io::Path original = io::join(place.original, io::file_name(directory));
+    const RemoteTier* tier = tier_of(tiers_, original);
+    context.is_tiered = tier != nullptr;
+    PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
     ++totals_.checked_partitions;
+    if (tier != nullptr && plan.is_needed()) {
+      progress.clear();
+      const auto originals = [&] { return quarantine(place, std::string(io::file_name(directory))); };
+      const RemoteRepairJob job{session_, report_, *tier, *tier->log_in(original), context, is_dry_, originals};
+      if (TRY(repair_from_remote(job, plan)) && !plan.is_needed()) ++totals_.repaired_partitions;
+    }
     log_ends_[partition] = plan.is_needed() ? plan.salvage.log_end : plan.check.log_end;
     if (place.membership.has_other_replicas(partition)) {
       const storage::ReplicaHealth faults =
@@ -620,6 +592,12 @@ class Repair {
     SessionClock clock(session_.clock);
     settings.environment = {.fs = &fs_, .clock = &clock, .random = &session_.random, .logger = &logger};
     settings.config = data.config_of(plan.partition.topic);
+    // The metadata may be in another directory.
+    const io::Path original = io::join(place.original, io::file_name(directory));
+    if (const RemoteTier* tier = tier_of(tiers_, original)) {
+      settings.config.remote_storage_enable = true;
+      settings.earlier_epochs = tier->log_in(original)->epochs;
+    }
     if (const auto starts = checkpoints.find(storage::kLogStartCheckpoint); starts != checkpoints.end()) {
       const auto start = starts->second.offsets.find(plan.partition);
       if (start != starts->second.offsets.end() && start->second <= plan.salvage.log_end)
@@ -673,6 +651,7 @@ class Repair {
   std::optional<std::string> config_;
   std::optional<std::string> quarantine_;
   std::vector<Place> places_;
+  std::vector<ClusterTier> tiers_;
   std::optional<io::Path> quarantine_root_;  // of the place that is being mended
   std::map<TopicPartition, Offset> log_ends_;
   RepairReport report_{session_, options_.has("json") ? RepairReport::Format::json : RepairReport::Format::text};
@@ -703,6 +682,8 @@ const cli::Command repair_command{
         "On a cluster member, a partition with other replicas keeps all its bytes. Its faults are recorded, and "
         "the broker copies the records from those replicas at its next start. Use --accept-loss only if none "
         "of them has the records.\n"
+        "Corrupt and missing records of a tiered topic are copied back from its store, if --remote-storage or "
+        "--config names it. The store is only read.\n"
         "The exit code is 0 if nothing was corrupt or no data was lost, 1 if the repair lost data, and 2 if "
         "something could not be repaired or checked.",
     .grammar = &kRepairGrammar,

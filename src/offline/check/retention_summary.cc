@@ -12,6 +12,9 @@
 namespace cordwood::offline {
 namespace {
 
+constexpr const char* kLocalRetentionRemedy =
+    "To free the disk sooner, set a lower local.retention.ms or local.retention.bytes on the topic.";
+
 struct RetentionObstacle {
   std::string cause;
   std::string remedy;  // empty if there is nothing to do
@@ -29,23 +32,33 @@ std::string rough_duration(DurationMs duration) {
   return fmt::format("{} ms", duration.value);
 }
 
+std::string_view time_setting(const storage::RetentionVerdict& verdict) {
+  return verdict.limits.has_local_ms ? "local.retention.ms" : "retention.ms";
+}
+
+std::string_view size_setting(const storage::RetentionVerdict& verdict) {
+  return verdict.limits.has_local_bytes ? "local.retention.bytes" : "retention.bytes";
+}
+
 std::string age_against_limit(const storage::RetentionVerdict& verdict, TimestampMs now) {
   const storage::RetentionSegment& segment = verdict.segment;
   const std::string limit = rough_duration(verdict.limits.retention_ms);
-  if (segment.largest_timestamp <= kNoTimestamp) return fmt::format("it is not older than retention.ms ({})", limit);
+  const std::string_view setting = time_setting(verdict);
+  if (segment.largest_timestamp <= kNoTimestamp) return fmt::format("it is not older than {} ({})", setting, limit);
   const std::string age = rough_duration(now - segment.largest_timestamp);
   if (segment.timestamp_source == storage::TimestampSource::file) {
-    return fmt::format("its file was modified {} ago, and retention.ms is {}", age, limit);
+    return fmt::format("its file was modified {} ago, and {} is {}", age, setting, limit);
   }
-  return fmt::format("its newest record is {} old, and retention.ms is {}", age, limit);
+  return fmt::format("its newest record is {} old, and {} is {}", age, setting, limit);
 }
 
 RetentionObstacle obstacle_within_limits(const storage::RetentionVerdict& verdict, TimestampMs now) {
   std::vector<std::string> causes;
   if (verdict.limits.retention_ms >= DurationMs{0}) causes.push_back(age_against_limit(verdict, now));
   if (verdict.limits.retention_bytes >= ByteCount{0}) {
-    causes.push_back(fmt::format("without it the partition would hold {}, which is less than retention.bytes ({})",
-                                 human_size(verdict.log_size_left), human_size(verdict.limits.retention_bytes)));
+    causes.push_back(fmt::format("without it the partition would hold {}, which is less than {} ({})",
+                                 human_size(verdict.log_size_left), size_setting(verdict),
+                                 human_size(verdict.limits.retention_bytes)));
   }
   std::string remedy = "To delete old records sooner, set a lower retention.ms or retention.bytes on the topic.";
   if (verdict.segment.active) {
@@ -53,12 +66,14 @@ RetentionObstacle obstacle_within_limits(const storage::RetentionVerdict& verdic
         "Retention deletes only whole segments, and new records are still added to this one. To delete old records "
         "sooner, lower segment.ms or segment.bytes so that it rolls, or lower retention.ms.";
   }
+  if (verdict.limits.is_local) remedy = kLocalRetentionRemedy;
   return {fmt::format("{}", fmt::join(causes, "; ")), std::move(remedy)};
 }
 
 RetentionObstacle obstacle_of(const storage::RetentionVerdict& verdict, TimestampMs now) {
   switch (verdict.hold) {
     case storage::RetentionHold::unlimited:
+      if (verdict.limits.is_local) return {"the local copy has no retention limit", kLocalRetentionRemedy};
       return {"the topic has no retention limit", "To delete old records, set retention.ms or retention.bytes."};
     case storage::RetentionHold::policy:
       return {"cleanup.policy does not include delete, so retention.ms and retention.bytes do not apply",
@@ -72,6 +87,8 @@ RetentionObstacle obstacle_of(const storage::RetentionVerdict& verdict, Timestam
     case storage::RetentionHold::above_high_watermark:
       return {fmt::format("it has records at or after the high watermark {}", verdict.high_watermark),
               "It will be deleted once the high watermark has reached its end."};
+    case storage::RetentionHold::not_uploaded:
+      return {"it is not known to be in remote storage", "It will be deleted locally once it is uploaded."};
     case storage::RetentionHold::empty:
       return {"it is the active segment and is empty", ""};
     case storage::RetentionHold::behind_older:  // never the oldest segment that is kept
@@ -94,9 +111,9 @@ std::vector<std::string> summarize_retention(std::span<const storage::RetentionV
     lines.emplace_back("Result: no segment is due for deletion.");
   } else {
     lines.push_back(
-        fmt::format("Result: {} ({}) will be deleted at the broker's next retention check "
+        fmt::format("Result: {} ({}) will be deleted {}at the broker's next retention check "
                     "(log.retention.check.interval.ms).",
-                    counted(due, "segment"), human_size(due_size)));
+                    counted(due, "segment"), human_size(due_size), verdicts.front().limits.is_local ? "locally " : ""));
   }
   if (kept == verdicts.end()) return lines;
 

@@ -154,6 +154,7 @@ void with_trial_log(cli::Session& session, const io::Path& partition_dir, const 
   io::OverlayFileSystem overlay(session.files, clock);
   MemoryLogger quiet;
   storage::OpenOptions options;
+  options.config.remote_storage_enable = context.is_tiered;
   options.log_start_checkpoint = context.log_start;
   options.recovery_point_checkpoint = context.recovery_point;
   options.last_stop = context.last_stop;

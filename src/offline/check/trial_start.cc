@@ -12,6 +12,7 @@
 #include "broker/dynamic_settings.h"
 #include "broker/preflight/cluster_watch.h"
 #include "broker/preflight/settings_check.h"
+#include "datadir/remote/tiering_settings.h"
 #include "storage/health/replica_health.h"
 
 namespace cordwood::offline {
@@ -77,6 +78,10 @@ void TrialStart::start(cli::Session& session, broker::Config config) {
   config.given["log.cleaner.enable"] = "false";
   config.log_initial_task_delay_ms = DurationMs{INT64_MAX};
   config.min_free_bytes = ByteCount{0};
+  const auto catalog = report_.image ? report_.image->topic(broker::kRemoteLogMetadataTopic) : nullptr;
+  if (catalog && !config.given.contains(kCatalogPartitionsKey)) {
+    config.remote_log.metadata_topic_num_partitions = static_cast<std::int32_t>(catalog->partitions.size());
+  }
 
   broker::Broker::StartOptions options;
   options.max_open_segments = kMaxTrialOpenSegments;

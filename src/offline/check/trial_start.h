@@ -1,5 +1,6 @@
 // Runs the preflight check and the real Broker::start() with all changes kept in memory, for `verify` and
-// `explain start`. The broker has no listener, and neither cleans logs nor applies retention.
+// `explain start`. The broker has no listener, and neither cleans logs nor applies retention. Its settings come from
+// read_log_settings() and name no remote store, so it opens none.
 //
 // A cluster member cannot start without its controller, which a tool must not contact. For a member's directory, the
 // trial therefore only loads the logs, and judges them by the local copy of the metadata.

@@ -12,6 +12,7 @@
 #include "base/cpus.h"
 #include "base/parallel.h"
 #include "command/help.h"
+#include "command/remote_options.h"
 #include "datadir/broker_directories.h"
 #include "datadir/data_directory.h"
 #include "datadir/named_paths.h"
@@ -23,6 +24,7 @@
 #include "offline/dump/java_text.h"
 #include "offline/file_copy.h"
 #include "offline/progress.h"
+#include "offline/remote/remote_verification.h"
 #include "offline/replica/membership.h"
 #include "offline/replica/replica_faults.h"
 #include "storage/check/partition_check.h"
@@ -38,11 +40,13 @@ using storage::CheckFinding;
 constexpr cli::OptionSpec kVerifyOptions[] = {
     {.name = "config",
      .argument = "FILE",
-     .help = "the broker's server.properties, which is checked too",
+     .help = "the broker's server.properties, which is checked too and may name the remote store",
      .letter = 'c'},
     {.name = "deep", .help = "also decompress and parse every record"},
     {.name = "help", .help = "show this help", .letter = 'h'},
     {.name = "json", .help = "print one JSON object per finding and one per partition"},
+    {.name = "no-download", .help = "only check that the remote objects exist and have the right size"},
+    cli::kRemoteStorageOption,
     {.name = "threads", .argument = "N", .help = "number of partitions to check in parallel (default: one per core)"},
 };
 constexpr cli::Positional kVerifyPlaces[] = {
@@ -121,16 +125,22 @@ class Verify {
     const auto config_file = options_.value("config");
     if (!config_file) return Error{Errc::invalid, config_file.error().message};
     for (const std::vector<io::Path>& list : lists) add_list(list);
+    TRY(open_tiers());
     TRY(look_at_start(*config_file));
     const auto cores = available_cpus();
     look(threads->value_or(cores));
+    const RemoteCheckTotals remote = look_at_remote_tiers(threads->value_or(cores));
+    could_not_look_ = could_not_look_ || remote.has_failed;
+    const std::int64_t problems = damages_ + remote.problems;
     if (!is_json_) {
-      std::string outcome = damages_ > 0 ? counted(damages_, "problem") : "";
+      session_.out.write(remote.summary());
+      std::string outcome = problems > 0 ? counted(problems, "problem") : "";
       if (is_start_rejected_)
         outcome += outcome.empty() ? "the broker would not start" : "; the broker would not start";
       if (outcome.empty() && !could_not_look_) outcome = "no corruption found";
       if (could_not_look_)
         outcome += outcome.empty() ? "some data could not be checked" : "; some data could not be checked";
+      if (remote.unchecked_segments > 0 && !could_not_look_) outcome += "; the remote objects were not checked";
       if (has_zookeeper_directory_) outcome += "; Cordwood cannot start on a directory written in ZooKeeper mode";
       session_.out.print("{}, {}, {}: {}\n", counted(static_cast<std::int64_t>(tasks_.size()), "partition"),
                          counted(batches_, "batch", "batches"), human_size(ByteCount{bytes_}), outcome);
@@ -154,10 +164,32 @@ class Verify {
           "before you start the broker\n");
     }
     if (could_not_look_) return 2;
-    return damages_ > 0 || is_start_rejected_ ? 1 : 0;
+    return problems > 0 || is_start_rejected_ ? 1 : 0;
   }
 
  private:
+  Result<void> open_tiers() {
+    std::vector<io::Path> log_dirs;
+    for (const std::vector<io::Path>& list : log_dirs_) log_dirs.insert(log_dirs.end(), list.begin(), list.end());
+    for (const VerifyTask& task : tasks_) log_dirs.emplace_back(io::parent_of(task.directory));
+    tiers_ = TRY(open_cluster_tiers(options_, session_, "verify", log_dirs));
+    for (VerifyTask& task : tasks_) task.context.is_tiered = tier_of(tiers_, task.directory) != nullptr;
+    return {};
+  }
+
+  RemoteCheckTotals look_at_remote_tiers(int threads) {
+    RemoteCheckRequest request{.threads = threads, .is_json = is_json_};
+    if (options_.has("deep")) request.depth = RemoteDepth::records;
+    if (options_.has("no-download")) request.depth = RemoteDepth::sizes;
+    for (const std::vector<io::Path>& list : log_dirs_) request.whole_log_dirs.insert(list.begin(), list.end());
+    for (const VerifyTask& task : tasks_) {
+      if (task.only_file.empty()) request.partition_dirs.insert(task.directory);
+    }
+    RemoteCheckTotals totals;
+    for (const ClusterTier& cluster : tiers_) verify_remote_tier(session_, cluster, request, totals);
+    return totals;
+  }
+
   Result<void> look_at_start(const std::optional<std::string>& config_file) {
     broker::Config settings;
     if (config_file) {
@@ -165,6 +197,8 @@ class Verify {
       // If even the settings for logs are unusable, that was just reported, and the defaults serve for the rest.
       if (auto read = read_log_settings(session_.files, *config_file)) settings = *std::move(read);
     }
+    // Without the file, nothing says that the broker lacks a store.
+    if (!config_file || options_.has("remote-storage")) settings.remote_log.is_enabled = true;
     forecast_ = forecast_start(session_, log_dirs_, settings);
     for (const auto& finding : forecast_.findings) found(finding);
     std::vector<io::Path> log_dirs;
@@ -524,6 +558,7 @@ class Verify {
   bool could_not_look_ = false;
   std::vector<std::vector<io::Path>> log_dirs_;  // the log directories of each argument
   bool has_zookeeper_directory_ = false;
+  std::vector<ClusterTier> tiers_;
   StartForecast forecast_;
   bool is_start_rejected_ = false;
 };
@@ -549,6 +584,8 @@ const cli::Command verify_command{
         "For whole log directories, it also compares the partitions with the checkpoints and the metadata "
         "log, and simulates a start in memory. If the metadata log has its own directory, pass that too. "
         "Directories that are joined with commas must belong to one broker.\n"
+        "For tiered topics, it compares the catalog with the logs. If --remote-storage or --config names the store, "
+        "it also downloads and checks every remote segment, and lists missing and orphaned objects.\n"
         "The exit code is 0 if nothing is corrupt, 1 if something is corrupt or the broker would not start, "
         "and 2 if something could not be checked.",
     .grammar = &kVerifyGrammar,

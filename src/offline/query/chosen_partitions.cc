@@ -6,6 +6,7 @@
 #include "datadir/unserved_partitions.h"
 #include "offline/backup/backup_manifest.h"
 #include "offline/query/absent_partitions.h"
+#include "offline/remote/store_option.h"
 #include "offline/replica/replica_faults.h"
 
 namespace cordwood::offline {
@@ -24,9 +25,10 @@ Result<DataDirectory> open_directory_or_backup(io::FileSystem& fs, const std::st
   return open_data_directory(fs, fmt::format("{}", fmt::join(log_dirs, ",")));
 }
 
-Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view command,
-                                     const std::vector<std::string>& words) {
-  ChosenPartitions chosen{TRY(open_directory_or_backup(session.files, words.front())), {}};
+Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view command, const cli::Options& options,
+                                     OffsetRange wanted) {
+  const std::vector<std::string>& words = options.words();
+  ChosenPartitions chosen{TRY(open_directory_or_backup(session.files, words.front())), {}, {}};
   const std::vector<std::string> topics(words.begin() + 1, words.end());
   // This comes first, because it also explains why a topic that is only on other brokers is not found.
   for (const std::string& warning : describe_absent_partitions(chosen.data, topics)) {
@@ -43,6 +45,17 @@ Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view com
   for (const PartitionOnDisk* partition : chosen.partitions) {
     const auto warning = describe_marked_replica(session.files, partition->directory);
     if (warning) session.err.print("cordwood {}: {}\n", command, *warning);
+  }
+  if (std::ranges::none_of(chosen.partitions, &PartitionOnDisk::is_tiered)) return chosen;
+  chosen.tier = TRY(RemoteTier::open(options, session, command, chosen.data));
+  chosen.tier.add_parts_to(chosen.data);
+  for (const PartitionOnDisk* partition : chosen.partitions) {
+    const TieredLog* log = chosen.tier.log_in(partition->directory);
+    if (chosen.tier.store() != nullptr || log == nullptr || !log->has_remote_only_records()) continue;
+    if (!wanted.touches(log->log_start, log->local_start - OffsetDelta{1})) continue;
+    session.err.print("cordwood {}: {}: left out {}, which only remote storage has; {}\n", command,
+                      partition->partition.to_string(), describe_offsets(log->log_start, log->local_start),
+                      kStoreAdvice);
   }
   return chosen;
 }

@@ -4,17 +4,22 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <span>
+#include <tuple>
 
 #include "base/mutex.h"
 #include "base/parallel.h"
 #include "base/random.h"
 #include "command/command.h"
 #include "command/help.h"
+#include "command/remote_options.h"
 #include "datadir/data_directory.h"
 #include "datadir/record_walk.h"
 #include "datadir/rendering.h"
 #include "datadir/unserved_partitions.h"
 #include "offline/progress.h"
+#include "offline/remote/remote_tier.h"
+#include "offline/remote/store_option.h"
 #include "storage/cleaner/key_hash.h"
 
 namespace cordwood::offline {
@@ -26,6 +31,8 @@ using cli::Session;
 constexpr cli::OptionSpec kDiffOptions[] = {
     {.name = "bytes", .help = "compare batches byte by byte instead of comparing records", .letter = 'b'},
     {.name = "limit", .argument = "N", .help = "print at most this many differences per partition", .letter = 'n', .default_text = "20"},
+    cli::kRemoteStorageOption,
+    cli::kRemoteConfigOption,
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
@@ -132,7 +139,11 @@ struct DiffKey {
     if (!directory.empty()) line.text("directory", directory);
   }
 };
-using DiffPair = std::pair<const PartitionOnDisk*, const PartitionOnDisk*>;
+struct DiffPair {
+  const PartitionOnDisk* first = nullptr;
+  const PartitionOnDisk* second = nullptr;
+  std::vector<OffsetRange> skipped;  // offsets that are not compared
+};
 
 struct Difference {
   Offset offset;
@@ -158,9 +169,11 @@ std::string parts_that_differ(const DiffItem& a, const DiffItem& b, bool bytes) 
   return fmt::format("differs: {}", fmt::join(parts, ", "));
 }
 
-PartitionDifference compare(DiffStream& a, DiffStream& b, bool bytes, std::size_t limit, const std::atomic<bool>& interrupted) {
+PartitionDifference compare(DiffStream& a, DiffStream& b, std::span<const OffsetRange> skipped, bool bytes,
+                            std::size_t limit, const std::atomic<bool>& interrupted) {
   PartitionDifference result;
   const auto note = [&](Offset offset, std::string what) {
+    if (std::ranges::any_of(skipped, [&](const OffsetRange& range) { return range.touches(offset, offset); })) return;
     ++result.count;
     if (result.shown.size() < limit) result.shown.push_back({offset, std::move(what)});
   };
@@ -209,7 +222,7 @@ class Comparison {
     parallel_for(work.size(), walking_threads(), [&](std::size_t i) {
       DiffStream a(session_.files, work[i].second.first, hasher_, bytes_, advance);
       DiffStream b(session_.files, work[i].second.second, hasher_, bytes_, advance);
-      results[i] = compare(a, b, bytes_, limit_, session_.interrupted);
+      results[i] = compare(a, b, work[i].second.skipped, bytes_, limit_, session_.interrupted);
     });
     progress.clear();
     bool differs = false;
@@ -282,14 +295,35 @@ Result<void> add_diff_side(Session& session, const DataDirectory& data, ReadChoi
   return {};
 }
 
+// Replicas of a tiered log keep different parts of it on their disks, which is no difference between the logs.
+void skip_remote_offsets(Session& session, const DiffKey& key, DiffPair& pair, const RemoteTier& tier_a,
+                         const RemoteTier& tier_b) {
+  const TieredLog* a = tier_a.log_in(pair.first->directory);
+  const TieredLog* b = tier_b.log_in(pair.second->directory);
+  if (a == nullptr && b == nullptr) return;
+  const Offset start_a = a != nullptr ? a->log_start : pair.first->log_start.value_or(Offset{0});
+  const Offset start_b = b != nullptr ? b->log_start : pair.second->log_start.value_or(Offset{0});
+  pair.skipped.push_back({.end = std::min(start_a, start_b)});
+  for (const auto& [name, log, tier] : {std::tuple("A", a, &tier_a), std::tuple("B", b, &tier_b)}) {
+    if (log == nullptr || !log->has_remote_only_records() || tier->store() != nullptr) continue;
+    pair.skipped.push_back({log->log_start, log->local_start});
+    session.err.print("cordwood diff: {}: did not compare {}, which {} has only in remote storage; {}\n",
+                      key.to_string(), describe_offsets(log->log_start, log->local_start), name, kStoreAdvice);
+  }
+}
+
 Result<int> diff_directories(const Options& options, Session& session) {
   if (options.words().size() < 2) return Error{Errc::invalid, "expected two directories to compare"};
   auto limit = options.long_value("limit");
   if (!limit) return Error{Errc::invalid, limit.error().message};
   const std::vector<std::string> choices(options.words().begin() + 2, options.words().end());
   std::map<DiffKey, DiffPair> pairs;
-  const DataDirectory a = TRY(open_data_directory(session.files, options.words()[0]));
-  const DataDirectory b = TRY(open_data_directory(session.files, options.words()[1]));
+  DataDirectory a = TRY(open_data_directory(session.files, options.words()[0]));
+  DataDirectory b = TRY(open_data_directory(session.files, options.words()[1]));
+  const RemoteTier tier_a = TRY(RemoteTier::open(options, session, "diff", a));
+  const RemoteTier tier_b = TRY(RemoteTier::open(options, session, "diff", b));
+  tier_a.add_parts_to(a);
+  tier_b.add_parts_to(b);
   for (const DataDirectory* side : {&a, &b}) {
     for (const std::string& warning : side->warnings) session.err.print("cordwood diff: {}\n", warning);
   }
@@ -321,6 +355,7 @@ Result<int> diff_directories(const Options& options, Session& session) {
     }
     return true;
   });
+  for (auto& [key, pair] : pairs) skip_remote_offsets(session, key, pair, tier_a, tier_b);
   Comparison comparison(session, options.has("bytes"), static_cast<std::size_t>(std::max<std::int64_t>(0, (*limit).value_or(20))),
                         options.has("json"));
   const bool differs = comparison.run(pairs);
@@ -344,6 +379,8 @@ extern const cli::Command diff_command{
     .summary = "compare the records in two directories",
     .details = "Records are compared offset by offset: timestamp, key, value and headers. Batching and compression "
                "only matter with --bytes. Without TOPIC, stray directories are compared too.\n"
+               "Records that a tiered topic has only in remote storage are left out, unless --remote-storage or "
+               "--config names the store.\n"
                "The exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison could not be "
                "completed.",
     .grammar = &kDiffGrammar,

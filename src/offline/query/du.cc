@@ -1,12 +1,15 @@
 // du DIR: what takes the room in log directories, by topic and kind of file.
 #include <algorithm>
 #include <map>
+#include <set>
 
 #include "command/command.h"
 #include "command/help.h"
+#include "command/remote_options.h"
 #include "datadir/data_directory.h"
 #include "datadir/rendering.h"
 #include "datadir/volume_entries.h"
+#include "offline/remote/remote_tier.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -18,6 +21,8 @@ using cli::Session;
 constexpr cli::OptionSpec kDuOptions[] = {
     {.name = "partitions", .help = "show each partition instead of each topic", .letter = 'p'},
     {.name = "bytes", .help = "print sizes in bytes", .letter = 'b'},
+    cli::kRemoteStorageOption,
+    cli::kRemoteConfigOption,
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
@@ -29,6 +34,10 @@ struct DuSizes {
   ByteCount log, index, snapshots, leaving, other;
   std::int64_t partitions = 0;
   std::int64_t segments = 0;
+  ByteCount remote;  // of the .log files in the catalog
+  std::int64_t remote_segments = 0;
+  bool is_remote_known = true;
+  ByteCount stored;  // of all objects in the store
 
   ByteCount total() const { return log + index + snapshots + leaving + other; }
   DuSizes& operator+=(const DuSizes& more) {
@@ -39,6 +48,10 @@ struct DuSizes {
     other += more.other;
     partitions += more.partitions;
     segments += more.segments;
+    remote += more.remote;
+    remote_segments += more.remote_segments;
+    is_remote_known = is_remote_known && more.is_remote_known;
+    stored += more.stored;
     return *this;
   }
 };
@@ -100,13 +113,42 @@ ByteCount du_beside(io::FileSystem& fs, const io::Path& log_dir, std::vector<std
   return sizes.total();
 }
 
+// Replicas share their remote segments, so each partition is counted once.
+Result<std::map<io::Path, DuSizes>> du_remote(const RemoteTier& tier, std::vector<std::string>& warnings) {
+  std::map<remote_log::TopicIdPartition, ByteCount> stored;
+  if (const ReadOnlyStore* store = tier.store()) {
+    for (const remote_log::ListedSegment& segment : TRY(store->segments().list(std::nullopt, store->stop()))) {
+      for (const remote_log::ObjectInfo& object : segment.objects) stored[segment.partition] += object.size;
+    }
+  }
+  std::map<io::Path, DuSizes> by_directory;
+  std::set<remote_log::TopicIdPartition> seen;
+  for (const auto& [directory, log] : tier.logs()) {
+    if (!seen.insert(log.partition).second) continue;
+    DuSizes& sizes = by_directory[directory];
+    sizes.stored = stored[log.partition];
+    const auto catalog = tier.segments_of(log);
+    sizes.is_remote_known = catalog.has_value();
+    if (catalog) {
+      sizes.remote = (*catalog)->totals().size;
+      sizes.remote_segments = (*catalog)->totals().segments;
+    } else {
+      warnings.push_back(fmt::format("the remote size of {} is unknown: {}", log.partition.name.to_string(),
+                                     catalog.error().message()));
+    }
+  }
+  return by_directory;
+}
+
 Result<int> du_directory(const Options& options, Session& session) {
   DataDirectory data = TRY(open_data_directory(session.files, options.words().front()));
+  const RemoteTier tier = TRY(RemoteTier::open(options, session, "du", data));
+  std::map<io::Path, DuSizes> remote = TRY(du_remote(tier, data.warnings));
   std::map<std::string, DuSizes> by_name;
   DuSizes all;
   for (const PartitionOnDisk& partition : data.partitions) {
     using Kind = storage::PartitionDirectoryName::Kind;
-    DuSizes sizes;
+    DuSizes sizes = remote[partition.directory];
     sizes.partitions = 1;
     sizes.segments = static_cast<std::int64_t>(partition.segments.size());
     du_add_files(session.files, partition.directory, partition.kind == Kind::deleted, sizes, data.warnings);
@@ -130,8 +172,13 @@ Result<int> du_directory(const Options& options, Session& session) {
   std::ranges::stable_sort(sorted, std::ranges::greater(), [](const auto& entry) { return entry.second.total(); });
   const bool bytes = options.has("bytes");
   const auto shown = [&](ByteCount size) { return bytes ? fmt::format("{}", size) : human_size(size); };
+  const auto remote_columns = [&](const std::string& in_catalog, const std::string& in_store) {
+    if (tier.logs().empty()) return std::string();
+    return fmt::format(" {:>12}{}", in_catalog, tier.store() != nullptr ? fmt::format(" {:>12}", in_store) : "");
+  };
   if (!options.has("json")) {
-    session.out.print("{:>12} {:>12} {:>12} {:>12} {:>12} {:>12}  {}\n", "TOTAL", "LOG", "INDEX", "SNAPSHOTS", "TEMPORARY", "OTHER", "NAME");
+    session.out.print("{:>12} {:>12} {:>12} {:>12} {:>12} {:>12}{}  {}\n", "TOTAL", "LOG", "INDEX", "SNAPSHOTS",
+                      "TEMPORARY", "OTHER", remote_columns("REMOTE", "STORED"), "NAME");
     sorted.emplace_back(fmt::format("all: {}, {}", counted(all.partitions, "partition"), counted(all.segments, "segment")), all);
   }
   for (const auto& [name, sizes] : sorted) {
@@ -142,11 +189,15 @@ Result<int> du_directory(const Options& options, Session& session) {
       line.number("index_bytes", sizes.index.value).number("snapshot_bytes", sizes.snapshots.value);
       line.number("leaving_bytes", sizes.leaving.value).number("other_bytes", sizes.other.value);
       line.number("partitions", sizes.partitions).number("segments", sizes.segments);
+      line.optional("remote_bytes", sizes.is_remote_known ? std::optional(sizes.remote.value) : std::nullopt);
+      line.optional("remote_segments", sizes.is_remote_known ? std::optional(sizes.remote_segments) : std::nullopt);
+      if (tier.store() != nullptr) line.number("stored_bytes", sizes.stored.value);
       line.end();
       session.out.write(out);
     } else {
-      session.out.print("{:>12} {:>12} {:>12} {:>12} {:>12} {:>12}  {}\n", shown(sizes.total()), shown(sizes.log), shown(sizes.index),
-                        shown(sizes.snapshots), shown(sizes.leaving), shown(sizes.other), name);
+      session.out.print("{:>12} {:>12} {:>12} {:>12} {:>12} {:>12}{}  {}\n", shown(sizes.total()), shown(sizes.log), shown(sizes.index),
+                        shown(sizes.snapshots), shown(sizes.leaving), shown(sizes.other),
+                        remote_columns(sizes.is_remote_known ? shown(sizes.remote) : "?", shown(sizes.stored)), name);
     }
   }
   for (const LogDirOnDisk& log_dir : data.log_dirs) {
@@ -165,7 +216,9 @@ extern const cli::Command du_command{
     .name = "du",
     .summary = "show disk usage by topic and partition",
     .details = "The TEMPORARY column counts files that the broker cleans up by itself: -delete directories and "
-               ".deleted, .cleaned and .swap files.",
+               ".deleted, .cleaned and .swap files.\n"
+               "For tiered topics, REMOTE is the size of the uploaded segments, which TOTAL does not include. If "
+               "--remote-storage or --config names the store, STORED is the size of their objects there.",
     .grammar = &kDuGrammar,
     .run = run_du,
 };

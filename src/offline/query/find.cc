@@ -6,6 +6,7 @@
 #include "command/command.h"
 #include "command/decoding_options.h"
 #include "command/help.h"
+#include "command/remote_options.h"
 #include "datadir/data_directory.h"
 #include "datadir/record_walk.h"
 #include "datadir/transaction_outcomes.h"
@@ -96,6 +97,8 @@ constexpr cli::OptionSpec kFindOptions[] = {
     cli::kValueMessageOption,
     cli::kSchemaFilesOption,
     cli::kDecodeConfigOption,
+    cli::kRemoteStorageOption,
+    cli::kRemoteConfigOption,
     {.name = "no-decode", .help = "do not decode the records of internal topics"},
     {.name = "verbatim", .help = "with --format csv or raw: do not escape formulas, binary data or control characters"},
     {.name = "to",
@@ -132,7 +135,7 @@ Result<void> check_extract(Session& session, const ChosenPartitions& chosen) {
 Result<int> find_records(const Options& options, Session& session) {
   const FindRequest request = TRY(read_find_request(options, session));
   if (request.limit && *request.limit <= 0) return 0;
-  const ChosenPartitions chosen = TRY(open_chosen(session, "find", options.words()));
+  const ChosenPartitions chosen = TRY(open_chosen(session, "find", options, request.filter.offsets));
   if (request.as_segment) TRY(check_extract(session, chosen));
   std::unique_ptr<FindDecoder> decoder;
   if (request.decoded.needs_decoder()) decoder = TRY(FindDecoder::open(options, session, chosen.data));
@@ -182,7 +185,8 @@ extern const cli::Command find_command{
     .details =
         "This command only reads the directory, so it also works while a broker is running. It skips corrupt "
         "data and reports it on stderr. A record must match all the filters that you give.\n"
-        "Partitions that are not in the directory are named on stderr.\n"
+        "Partitions that are not in the directory are named on stderr. So are the remote records of a tiered topic, "
+        "unless --remote-storage or --config names its store.\n"
         "--decode takes schemas from the topic _schemas in the directory, and needs no broker or registry. The options "
         "that name another source imply it. The variable CORDWOOD_REGISTRY_USER_INFO may hold USER:PASSWORD for a "
         "registry. --field decodes records to match them, but prints them as stored unless you add --decode. "

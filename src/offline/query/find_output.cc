@@ -63,7 +63,7 @@ void FindOutput::write_records(const PieceMatches& matches, std::int64_t taken) 
 void FindOutput::report_corruption(const Piece& piece, const PieceMatches& matches) {
   if (matches.damage.empty() && !matches.error) return;
   progress_.clear();
-  const io::Path file = piece.partition->log_file(piece.on_disk());
+  const std::string file = piece.partition->name_of(piece.on_disk());
   for (const Damage& damage : matches.damage) {
     session_.err.print("cordwood find: skipped {} bytes of {} at position {}: {}\n", damage.size, file, damage.position,
                        damage.why);

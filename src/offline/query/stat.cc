@@ -5,6 +5,7 @@
 
 #include "command/command.h"
 #include "command/help.h"
+#include "command/remote_options.h"
 #include "datadir/data_directory.h"
 #include "datadir/record_walk.h"
 #include "datadir/rendering.h"
@@ -24,6 +25,8 @@ using cli::Session;
 constexpr cli::OptionSpec kStatOptions[] = {
     {.name = "segments", .help = "also show statistics for each segment", .letter = 's'},
     {.name = "top", .argument = "N", .help = "show the N most frequent keys of each partition", .letter = 't'},
+    cli::kRemoteStorageOption,
+    cli::kRemoteConfigOption,
     {.name = "json", .help = "print one JSON object per line"},
     {.name = "help", .help = "show this help", .letter = 'h'},
 };
@@ -42,6 +45,9 @@ struct StatTotals {
   std::int64_t segments = 0, batches = 0, control_batches = 0, transactional_batches = 0, records = 0, tombstones = 0, without_key = 0;
   std::int64_t aborted_records = 0, open_records = 0;  // both are included in `records`
   ByteCount bytes, damaged;
+  ByteCount local_bytes;   // those of `bytes` that are on the disk
+  ByteCount remote_bytes;  // of all segments in the catalog, whether they were read or not
+  std::int64_t remote_segments = 0;
   ByteCount stored_compressed, inflated;  // records of compressed batches, as they lie and inflated
   ByteCount smallest_batch{INT64_MAX}, largest_batch;
   std::map<std::string, std::int64_t> batches_by_codec;
@@ -77,6 +83,9 @@ struct StatTotals {
     without_key += more.without_key;
     bytes += more.bytes;
     damaged += more.damaged;
+    local_bytes += more.local_bytes;
+    remote_bytes += more.remote_bytes;
+    remote_segments += more.remote_segments;
     stored_compressed += more.stored_compressed;
     inflated += more.inflated;
     smallest_batch = std::min(smallest_batch, more.smallest_batch);
@@ -121,7 +130,8 @@ class StatWork {
   StatPart operator()(const Piece& piece) const {
     StatPart part;
     part.totals.bytes = piece.end - piece.from;
-    if (piece.from == FilePosition{0}) part.totals.segments = 1;
+    if (!piece.on_disk().remote) part.totals.local_bytes = part.totals.bytes;
+    if (piece.is_first_of_segment) part.totals.segments = 1;
     auto damage = walk_entries(*piece.file, piece.from, piece.end, piece.on_disk().base_offset,
                                [&](BytesView entry, const record::EntryInfo& info, FilePosition position) {
                                  const auto outcome = outcomes_.of(*piece.partition, info.header ? &*info.header : nullptr);
@@ -270,28 +280,27 @@ class StatKeys {
 
 class StatReport {
  public:
-  StatReport(Session& session, Progress& progress, std::size_t top, bool per_segment, bool json)
-      : session_(session), progress_(progress), top_(top), per_segment_(per_segment), json_(json) {}
+  StatReport(Session& session, const ChosenPartitions& chosen, Progress& progress, std::size_t top, bool per_segment,
+             bool json)
+      : session_(session), chosen_(chosen), progress_(progress), top_(top), per_segment_(per_segment), json_(json) {}
 
   void take(const Piece& piece, StatPart part) {
     progress_.advance(piece.end - piece.from);
     if (partition_ != piece.partition) {
-      end_partition();
+      end_partitions_before(piece.partition);
       partition_ = piece.partition;
       keys_ = std::make_unique<StatKeys>(top_);
     }
+    if (piece.is_first_of_segment) end_segment();
+    segment_base_ = piece.on_disk().base_offset;
     tell_damage(piece, part);
     for (StatKeyed& keyed : part.keyed) keys_->add(std::move(keyed));
     segment_.add(part.totals, true);
     of_partition_.add(part.totals, true);
-    if (piece.is_last_of_segment) {
-      if (per_segment_) print("segment", fmt::format("{} segment {}", partition_->partition.to_string(), piece.on_disk().base_offset), segment_, nullptr);
-      segment_ = {};
-    }
   }
   bool has_failed() const { return has_failed_; }  // something could not be read
   void finish() {
-    end_partition();
+    end_partitions_before(nullptr);
     for (const auto& [topic, totals] : by_topic_) {
       if (partitions_of_[topic] > 1) print("topic", topic, totals, nullptr);
     }
@@ -299,20 +308,49 @@ class StatReport {
   }
 
  private:
+  void end_segment() {
+    if (per_segment_ && segment_.segments > 0) {
+      print("segment", fmt::format("{} segment {}", partition_->partition.to_string(), segment_base_), segment_, nullptr);
+    }
+    segment_ = {};
+  }
+
+  remote_log::CatalogTotals remote_totals(const PartitionOnDisk& partition) const {
+    const TieredLog* log = chosen_.tier.log_in(partition.directory);
+    if (log == nullptr) return {};
+    const auto catalog = chosen_.tier.segments_of(*log);
+    if (catalog) return (*catalog)->totals();
+    session_.err.print("cordwood stat: the remote size of {} is unknown: {}\n", partition.partition.to_string(),
+                       catalog.error().message());
+    return {};
+  }
+
+  // A partition of which nothing was read is shown only if it has remote segments.
+  void end_partitions_before(const PartitionOnDisk* next) {
+    for (; ended_ < chosen_.partitions.size() && chosen_.partitions[ended_] != next; ++ended_) {
+      const remote_log::CatalogTotals remote = remote_totals(*chosen_.partitions[ended_]);
+      if (partition_ == nullptr && remote.segments == 0) continue;
+      if (partition_ == nullptr) keys_.reset();
+      partition_ = chosen_.partitions[ended_];
+      of_partition_.remote_bytes = remote.size;
+      of_partition_.remote_segments = remote.segments;
+      end_partition();
+    }
+  }
+
   void end_partition() {
-    if (partition_ == nullptr) return;
+    end_segment();
     print("partition", partition_->partition.to_string(), of_partition_, keys_.get());
     const std::string& topic = partition_->partition.topic;
     by_topic_[topic].add(of_partition_, false);
     ++partitions_of_[topic];
     all_.add(of_partition_, false);
     of_partition_ = {};
-    segment_ = {};
     partition_ = nullptr;
   }
 
   void tell_damage(const Piece& piece, const StatPart& part) {
-    const io::Path file = piece.partition->log_file(piece.on_disk());
+    const std::string file = piece.partition->name_of(piece.on_disk());
     if (!part.damage.empty() || part.error) progress_.clear();
     for (const Damage& damage : part.damage) {
       session_.err.print("cordwood stat: skipped {} bytes of {} at position {}: {}\n", damage.size, file, damage.position, damage.why);
@@ -331,6 +369,10 @@ class StatReport {
     cli::Output& out = session_.out;
     out.print("{}\n", name);
     out.print("  size         {} in {}, {}\n", human_size(t.bytes), counted(t.segments, "segment"), counted(t.batches, "batch", "batches"));
+    if (t.remote_segments > 0) {
+      out.print("  tiers        {} local, {} remote in {}\n", human_size(t.local_bytes), human_size(t.remote_bytes),
+                counted(t.remote_segments, "segment"));
+    }
     if (t.first_offset) out.print("  offsets      {} to {}\n", *t.first_offset, *t.last_offset);
     out.print("  records      {} ({} with a null value, {} with a null key)\n", t.records, t.tombstones, t.without_key);
     if (t.control_batches + t.transactional_batches > 0) {
@@ -402,18 +444,22 @@ class StatReport {
       }
       line.raw("top_keys", top + "]");
     }
-    line.number("damaged_bytes", t.damaged.value);
+    line.number("damaged_bytes", t.damaged.value).number("local_bytes", t.local_bytes.value);
+    line.number("remote_bytes", t.remote_bytes.value).number("remote_segments", t.remote_segments);
     line.end();
     session_.out.write(out);
   }
 
   Session& session_;
+  const ChosenPartitions& chosen_;
   Progress& progress_;
   const std::size_t top_;
   const bool per_segment_;
   const bool json_;
   bool has_failed_ = false;
   const PartitionOnDisk* partition_ = nullptr;
+  std::size_t ended_ = 0;  // of the chosen partitions
+  Offset segment_base_;
   std::unique_ptr<StatKeys> keys_;
   StatTotals segment_, of_partition_, all_;
   std::map<std::string, StatTotals> by_topic_;
@@ -423,11 +469,11 @@ class StatReport {
 Result<int> stat_directory(const Options& options, Session& session) {
   const auto top = options.long_value("top");
   if (!top) return Error{Errc::invalid, top.error().message};
-  const ChosenPartitions chosen = TRY(open_chosen(session, "stat", options.words()));
+  const ChosenPartitions chosen = TRY(open_chosen(session, "stat", options));
   PiecePlan plan(session.files, chosen.partitions);
   Progress progress(session, "stat", plan.total());
   const std::int64_t wanted = std::clamp<std::int64_t>((*top).value_or(0), 0, 1000);
-  StatReport report(session, progress, static_cast<std::size_t>(wanted), options.has("segments"), options.has("json"));
+  StatReport report(session, chosen, progress, static_cast<std::size_t>(wanted), options.has("segments"), options.has("json"));
   const storage::KeyHasher hasher(session.random);
   TransactionOutcomes outcomes(session.files, std::nullopt, session.interrupted);
   for_each_piece(plan, walking_threads(), session.interrupted, StatWork(hasher, outcomes, session.clock.now(), wanted > 0),
@@ -453,7 +499,8 @@ extern const cli::Command stat_command{
     .summary = "show statistics on records, keys, compression, producers and timestamps",
     .details = "Live bytes belong to the latest record of each key. Superseded bytes belong to older records and to "
                "aborted transactions, and a complete compaction would remove them.\n"
-               "Empty partitions are not shown. Partitions that are not in the directory are named on stderr.",
+               "Empty partitions are not shown. Partitions that are not in the directory are named on stderr.\n"
+               "The remote records of a tiered topic are included if --remote-storage or --config names its store.",
     .grammar = &kStatGrammar,
     .run = run_stat,
 };

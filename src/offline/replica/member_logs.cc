@@ -44,6 +44,7 @@ Result<void> MemberLogs::require_intact(const PartitionOnDisk& partition) {
     context.last_stop = checkpoints.has_clean_shutdown ? storage::StopKind::clean : storage::StopKind::unclean;
     context.recovery_point = partition.recovery_point.value_or(Offset{0});
     context.log_start = partition.log_start.value_or(Offset{0});
+    context.is_tiered = partition.is_tiered;
     if (data_->has_metadata && !data_->config_of(partition.partition.topic).cleanup_compact) {
       context.gapless_from = std::max(checkpoints.cleaned_to(partition.partition), health.sparse_below);
     }

@@ -133,7 +133,9 @@ storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& d
   const auto epochs = storage::read_epoch_checkpoint(fs, io::join(directory, storage::kLeaderEpochCheckpoint));
   std::optional<Offset> first_epoch_start;
   if (epochs && !epochs->empty()) first_epoch_start = epochs->front().start_offset;
-  storage::ReplicaHealth faults = FaultSearch(partition, check, checkpoints, known.sparse_below).run(first_epoch_start);
+  // A tiered log needs no local copy of the records before its first segment.
+  const Offset needed_from = check.is_tiered ? std::max(known.sparse_below, check.log_start) : known.sparse_below;
+  storage::ReplicaHealth faults = FaultSearch(partition, check, checkpoints, needed_from).run(first_epoch_start);
   faults.add(storage::find_lost_clean_segments(fs, directory, known.clean_segments, checkpoints.cleaned_to(partition)));
   faults.add(find_doubtful_epochs(fs, directory, check, known, leader_epoch));
   return faults;
