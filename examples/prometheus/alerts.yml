@@ -130,6 +130,19 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has finished no scrub for 30 days. Raise cordwood.scrub.bytes.per.second."
 
+      - alert: CordwoodRemoteCopyLag
+        expr: cordwood_remote_copy_lag_seconds > 900
+        labels: {severity: warning}
+        annotations:
+          summary: "Uploads on {{ $labels.instance }} are stuck, so its disk is filling up. Check its log."
+
+      - alert: CordwoodRemoteMetadataUnavailable
+        expr: cordwood_remote_partitions_without_catalog > 0
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} tiered replicas on {{ $labels.instance }} cannot use __remote_log_metadata."
+
       - alert: CordwoodControllerUnreachable
         expr: cordwood_controller_reachable == 0 or cordwood_broker_fenced == 1
         for: 2m

@@ -35,10 +35,10 @@ def records(count, age_ms=0):
 class MonitoredCluster(BrokerProcess):
     """Three brokers. Broker 1 coordinates all groups, once create() has been called for __consumer_offsets."""
 
-    def __init__(self, directory):
+    def __init__(self, directory, *options):
         settings = ["cordwood.inspector.listener=127.0.0.1:0", "cordwood.inspector.actions=true"]
         overrides = [word for setting in settings for word in ("--override", setting)]
-        super().__init__(directory, "--brokers", "3", "--port", "0", "--log-format", "json", *overrides)
+        super().__init__(directory, "--brokers", "3", "--port", "0", "--log-format", "json", *overrides, *options)
         self.urls = {broker["id"]: broker["inspector_url"] for broker in self.ready["brokers"]}
         addresses = self.ready["bootstrap_servers"].split(",")
         self.ports = {number: int(address.rpartition(":")[2]) for number, address in enumerate(addresses, 1)}

@@ -55,6 +55,7 @@ RUN_HERE = {
     "docs/guide/security.md": ["hello\n", "Authorization failed", "config for broker 1", "iterations=8192", "=DENY"],
     "docs/guide/storage.md": ["00000000000000000000.timeindex", "offset 1035 is between", "is kept"],
     "docs/guide/tasks.md": ["\n2 apples\n1 pear\n", "value=1 pear", "low_watermark: 2", "4 is no longer registered"],
+    "docs/guide/tiered-storage.md": [".leader_epoch_checkpoint", "\nfirst\n", "no corruption found", "events-0"],
     "docs/guide/transactions-and-groups.md": ["config for group billing", "\njob\n", "START-OFFSET"],
     "docs/guide/troubleshooting.md": ["no corruption found", "9092"],
     "docs/reference/inspector-api.md": ['"name":"refunds"', '"text":"2 apples"'],

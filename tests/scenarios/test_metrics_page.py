@@ -31,6 +31,8 @@ SECURITY_SECTION = PAGE.partition("\n## Security metrics\n")[2].partition("\n## 
 ONLY_WHEN_SECURED = set(re.findall(r"^\| `(\w+)` \|", SECURITY_SECTION, re.MULTILINE))
 SHARE_SECTION = PAGE.partition("\n## Share group metrics\n")[2].partition("\n## ")[0]
 ONLY_WITH_SHARE_CONSUMERS = set(re.findall(r"^\| `(\w+)` \|", SHARE_SECTION, re.MULTILINE))
+TIERED_SECTION = PAGE.partition("\n## Tiered storage metrics\n")[2].partition("\n## ")[0]
+ONLY_WITH_REMOTE_STORAGE = set(re.findall(r"^\| `(\w+)` \|", TIERED_SECTION, re.MULTILINE))
 
 
 def scrape(broker, token=None):
@@ -66,7 +68,8 @@ def test_the_page_lists_exactly_the_metrics_of_a_broker(start_broker):
         assert connection.is_closed()
 
     served = families(scrape(broker))
-    expected = {name: kind for name, (kind, _) in DOCUMENTED.items() if name not in ONLY_WHEN_SECURED}
+    absent = ONLY_WHEN_SECURED | ONLY_WITH_REMOTE_STORAGE
+    expected = {name: kind for name, (kind, _) in DOCUMENTED.items() if name not in absent}
     assert {name: kind for name, (kind, _) in served.items()} == expected
     labels = {name: labels for name, (_, labels) in served.items() if labels is not None}
     assert labels == {name: DOCUMENTED[name][1] for name in labels}
@@ -99,12 +102,22 @@ def test_the_page_lists_exactly_the_metrics_of_a_secured_broker(start_broker, tm
             pass
 
     served = families(scrape(broker, token))
-    assert served.keys() == DOCUMENTED.keys() - ONLY_WITH_SHARE_CONSUMERS
+    assert served.keys() == DOCUMENTED.keys() - ONLY_WITH_SHARE_CONSUMERS - ONLY_WITH_REMOTE_STORAGE
     for name in ONLY_WHEN_SECURED:
         kind, labels = DOCUMENTED[name]
         # These have no samples until a session is renewed or expires, or a login times out.
         is_idle = re.search("reauthentications|expired|unauthenticated", name)
         assert served[name] == (kind, None if is_idle else labels), name
+
+
+def test_the_page_lists_exactly_the_metrics_of_a_broker_with_remote_storage(start_broker, tmp_path):
+    broker = start_broker(settings={**INSPECTOR, "cordwood.remote.storage": f"file://{tmp_path}/archive"})
+    served = families(scrape(broker))
+    assert served.keys() == DOCUMENTED.keys() - ONLY_WITH_SHARE_CONSUMERS - ONLY_WHEN_SECURED
+    for name in ONLY_WITH_REMOTE_STORAGE:
+        kind, labels = DOCUMENTED[name]
+        # A counter with labels has no samples until it has counted something.
+        assert served[name] == (kind, None if labels else labels), name
 
 
 @pytest.mark.parametrize("text", [RULES, PAGE, QUERIES], ids=["rules", "page", "dashboard"])

@@ -65,6 +65,8 @@ TROUBLES = {
     "CordwoodReplicaRepaired": {"cordwood_replica_repairs_total": from_minute_20(1)},
     # The time of a test starts at 0, so the last pass was before that.
     "CordwoodScrubOverdue": {"cordwood_scrub_last_pass": from_minute_20(-31 * 86400)},
+    "CordwoodRemoteCopyLag": {"cordwood_remote_copy_lag_seconds": from_minute_20(901, before=899)},
+    "CordwoodRemoteMetadataUnavailable": {"cordwood_remote_partitions_without_catalog": from_minute_20(1)},
     "CordwoodControllerUnreachable": {"cordwood_controller_reachable": from_minute_20(0, before=1)},
     "CordwoodCoordinatorFailed": {'cordwood_coordinator_partitions.*"failed"': from_minute_20(1)},
     "CordwoodHangingTransaction": {REPLICAS + "partitionswithlate": from_minute_20(1)},
@@ -91,8 +93,9 @@ def promtool(programs, *arguments, stdin=""):
 
 
 @pytest.fixture
-def used_broker(start_broker, wait_until):
-    broker = start_broker(settings={"cordwood.inspector.listener": "127.0.0.1:0", "offsets.topic.num.partitions": "1"})
+def used_broker(start_broker, wait_until, tmp_path):
+    settings = {"cordwood.inspector.listener": "127.0.0.1:0", "offsets.topic.num.partitions": "1"}
+    broker = start_broker(settings={**settings, "cordwood.remote.storage": f"file://{tmp_path}/archive"})
     with wire.Connection(broker.port) as connection:
         wire.create_topic(connection, "t")
         wire.produce(connection, "t", 0, records(3))
@@ -245,7 +248,7 @@ def test_prometheus_runs_every_query_and_rule_on_a_cluster_under_load(programs, 
     optional += [] if os.path.exists(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}") else ["device_busy"]
     optional += [] if os.path.exists("/proc/self/io") else ["linux_disk"]
 
-    with MonitoredCluster(tmp_path) as cluster:
+    with MonitoredCluster(tmp_path, "--remote-storage", f"file://{tmp_path}/archive") as cluster:
         cluster.stage_lagging_groups()
         cluster.create("orders", "1:2:3,2:3:1,3:1:2")
         with load_on(cluster), Prometheus(programs["prometheus"], tmp_path, cluster.urls.values()) as prometheus:
