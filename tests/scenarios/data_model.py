@@ -9,6 +9,7 @@ class Cleanup(enum.Enum):
     KEPT = "restored, imported or adopted without settings; nothing may be removed under any defaults"
     EXPIRING = "own retention of one hour"
     COMPACTED = "own cleanup.policy=compact"
+    TIERED = "uploads its segments, and deletes only their local copies"
 
 
 class Outcome(enum.Enum):

@@ -8,6 +8,8 @@ After every step:
   - `repair` keeps at least what a plain start keeps;
   - `verify` is clean only if a start succeeds.
 
+A TieredHistory adds tiered topics, whose older records are only in a remote store.
+
 A stopped directory is checked by starting a copy, so the next tool still meets it as the last one left it.
 Repeat a run with CORDWOOD_SEED=N ./dev scenario -k test_any_sequence.
 """
@@ -21,6 +23,7 @@ import subprocess
 
 import harness
 import pytest
+import tiered
 import wire
 from data_model import Cleanup, Model, Outcome, Partition, Topic
 from log_client import Client, LogWriter, now_ms
@@ -34,6 +37,13 @@ CONFIGS = {
     Cleanup.EXPIRING: {"cleanup.policy": "delete", "retention.ms": str(HOUR_MS), "retention.bytes": "-1"},
     Cleanup.COMPACTED: {"cleanup.policy": "compact"},
 }
+TIERED = {
+    **tiered.TOPIC_SETTINGS,
+    "internal.segment.bytes": 200,
+    "local.retention.bytes": 300,
+    "retention.bytes": -1,
+    "cleanup.policy": "delete",
+}
 METADATA = "__cluster_metadata-0"
 
 
@@ -45,6 +55,8 @@ def copy_directory(source, target):
 
 class History:
     """One log directory, its model, and the operations on both."""
+
+    cleanups = tuple(CONFIGS)
 
     def __init__(self, seed, folder, cordwood, start_broker):
         self.random = random.Random(seed)
@@ -59,6 +71,18 @@ class History:
         self.backups = []
         (folder / "strict.properties").write_text(STRICT_DEFAULTS)
         (folder / "empty.properties").touch()
+
+    def start(self, directory):
+        return self.start_broker(directory, settings=SETTINGS)
+
+    def connect(self, broker):
+        return Client(broker)
+
+    def store_option(self):
+        return []
+
+    def ordinary_topics(self, model):
+        return sorted(name for name, topic in model.topics.items() if topic.cleanup != Cleanup.TIERED)
 
     def new_path(self, prefix):
         return self.folder / f"{prefix}{next(self.numbers)}"
@@ -77,8 +101,8 @@ class History:
     def run(self, rounds, operations):
         """Alternates client work with two or three tools. `operations` yields the names of the tools."""
         for _ in range(rounds):
-            self.broker = self.start_broker(self.directory, settings=SETTINGS)
-            with Client(self.broker) as client:
+            self.broker = self.start(self.directory)
+            with self.connect(self.broker) as client:
                 self.model.check(client)
                 self.work(client)
                 self.model.check(client)
@@ -100,12 +124,12 @@ class History:
             self.broker.kill()
 
     def check_stopped(self):
-        verified = self.cordwood("verify", self.directory, check=False)
+        verified = self.cordwood("verify", self.directory, *self.store_option(), check=False)
         assert verified.returncode == 0, f"verify rejects a sound directory:\n{verified.stdout}{verified.stderr}"
         self.check_copy(copy_directory(self.directory, self.new_path("check")))
 
     def check_copy(self, directory):
-        with self.start_broker(directory, settings=SETTINGS) as broker, Client(broker) as client:
+        with self.start(directory) as broker, self.connect(broker) as client:
             self.model.check(client)
         shutil.rmtree(directory)
 
@@ -113,7 +137,7 @@ class History:
 
     def work(self, client):
         while len(self.model.topics) < 2 or (len(self.model.topics) < 4 and self.random.random() < 0.3):
-            name, cleanup = f"t{next(self.numbers)}", self.random.choice(list(CONFIGS))
+            name, cleanup = f"t{next(self.numbers)}", self.random.choice(self.cleanups)
             self.model.topics[name] = Topic(cleanup, [Partition() for _ in range(self.random.randint(1, 2))])
             wire.create_topic(client, name, len(self.model.topics[name].partitions), CONFIGS[cleanup])
         self.producers += [client.new_producer(), client.new_producer()]
@@ -159,7 +183,7 @@ class History:
 
     def restore_topics(self):
         backup, model = self.pick_backup()
-        names, with_groups = self.some(model.topics), self.random.random() < 0.7
+        names, with_groups = self.some(self.ordinary_topics(model)), self.random.random() < 0.7
         self.directory, self.producers = self.new_path("data"), []
         self.tool("restore", backup, self.directory, *names, *(["--with-groups"] if with_groups else []))
         offsets = {key: offset for key, offset in model.group_offsets.items() if with_groups and key[1] in names}
@@ -170,15 +194,15 @@ class History:
 
     def adopt(self):
         shutil.rmtree(self.directory / METADATA)
-        self.start_broker(self.directory, settings=SETTINGS).kill()
+        self.start(self.directory).kill()
         self.producers = []
-        for topic in self.model.topics.values():
-            topic.cleanup = Cleanup.KEPT
+        for name in self.ordinary_topics(self.model):
+            self.model.topics[name].cleanup = Cleanup.KEPT
 
     def import_backed_up(self):
         """Imports a topic of a backup under a new name. Its producer ids are those of producers that still run."""
         backup, model = self.pick_backup()
-        old, new = self.random.choice(sorted(model.topics)), f"t{next(self.numbers)}"
+        old, new = self.random.choice(self.ordinary_topics(model)), f"t{next(self.numbers)}"
         staging, partitions = self.new_path("staging"), model.topics[old].partitions
         staging.mkdir()
         for index in range(len(partitions)):
@@ -254,7 +278,7 @@ class History:
             path.write_bytes(content)
         is_clean = self.cordwood("verify", damaged, check=False).returncode == 0
         try:
-            self.start_broker(damaged, settings=SETTINGS).kill()
+            self.start(damaged).kill()
         except harness.TestFailure:
             assert not is_clean, f"verify is clean, but the broker does not start with a damaged {path.name}"
             return
@@ -288,7 +312,7 @@ class History:
         assert self.cordwood("verify", self.directory, check=False).returncode == 1, "verify misses the corruption"
 
         plain_start = self.read_copy(name, index)
-        repair = self.tool("repair", self.directory, check=False)
+        repair = self.tool("repair", self.directory, *self.store_option(), check=False)
         repaired = self.read_copy(name, index)
         assert set(plain_start[0]) <= set(repaired[0]), "repair kept less than a plain start"
 
@@ -307,10 +331,126 @@ class History:
     def read_copy(self, name, index):
         """Returns the intact records and the end offset that a start on a copy of the directory serves."""
         directory = copy_directory(self.directory, self.new_path("check"))
-        with self.start_broker(directory, settings=SETTINGS) as broker, Client(broker) as client:
+        with self.start(directory) as broker, self.connect(broker) as client:
             served = client.read(name, index, salvage=True), client.end_offset(name, index)
         shutil.rmtree(directory)
         return served
+
+
+class TieredClient(Client):
+    def fetch(self, topic, partition, offset, committed):
+        """Waits while the catalog is loading, and while a remote read is under way."""
+
+        def attempt():
+            error, end, _, batches = result = Client.fetch(self, topic, partition, offset, committed)
+            is_empty = not error and not batches and offset < end
+            is_reading = is_empty and offset < tiered.Topic(self.broker, topic, partition).offset(tiered.EARLIEST_LOCAL)
+            return None if error == tiered.REPLICA_NOT_AVAILABLE or is_reading else result
+
+        return harness.wait_until(attempt, f"the records of {topic}-{partition} at offset {offset}")
+
+
+class TieredHistory(History):
+    """Every directory has its own copy of the store, except in delete_in_restored_copy()."""
+
+    # Local retention runs in the broker, and the model cannot follow records that expire while it reads.
+    cleanups = (Cleanup.DEFAULT, Cleanup.COMPACTED)
+
+    def __init__(self, *args):
+        super().__init__(*args)
+        self.store = self.new_path("store")
+        self.store.mkdir()
+        self.stores_of_backups = {}
+        self.picked_backup = None
+
+    def copy_store(self, store):
+        return shutil.copytree(store, self.new_path("store"), ignore=shutil.ignore_patterns(".cordwood-uploads"))
+
+    def start(self, directory, store=None):
+        settings = {**tiered.fast_settings(), **SETTINGS}
+        if directory == self.directory:
+            store, settings["log.initial.task.delay.ms"] = self.store, 0
+        store = store or self.copy_store(self.store)
+        return self.start_broker(directory, settings={**settings, **tiered.directory_store(store)})
+
+    def connect(self, broker):
+        client = TieredClient(broker)
+        client.broker = broker
+        return client
+
+    def store_option(self, store=None):
+        return ["--remote-storage", (store or self.store).as_uri()]
+
+    def tiered_topics(self, model):
+        return sorted(set(model.topics) - set(self.ordinary_topics(model)))
+
+    def work(self, client):
+        super().work(client)
+        if not self.tiered_topics(self.model):
+            name = f"t{next(self.numbers)}"
+            self.model.topics[name] = Topic(Cleanup.TIERED, [Partition()])
+            wire.create_topic(client, name, 1, TIERED)
+        for name in self.tiered_topics(self.model):
+            client.set_configs(name, TIERED)  # Adoption and imports lose these settings.
+            topic = self.model.topics[name]
+            end_offset = topic.partitions[0].end_offset
+            for _ in range(8):
+                self.produce(client, self.random.choice(self.producers), name, topic)
+            tiered.Topic(self.broker, name).wait_for_offset(tiered.EARLIEST_LOCAL, end_offset + 1)
+
+    def backup(self):
+        super().backup()
+        self.stores_of_backups[self.backups[-1][0]] = self.copy_store(self.store)
+
+    def pick_backup(self):
+        self.picked_backup, model = super().pick_backup()
+        return self.picked_backup, model
+
+    def restore_whole(self):
+        super().restore_whole()
+        self.store = self.copy_store(self.stores_of_backups[self.picked_backup])
+
+    def restore_topics(self):
+        """The tiered topics come along through `import`, which downloads their remote records."""
+        super().restore_topics()
+        backup = self.picked_backup
+        model = dict(self.backups)[backup]
+        for name in self.tiered_topics(model):
+            source = backup / "0" / f"{name}-0"
+            self.tool("import", self.directory, source, *self.store_option(self.stores_of_backups[backup]))
+            self.model.topics[name] = copy.deepcopy(model.topics[name])
+        self.store = self.new_path("store")
+        self.store.mkdir()
+
+    def reindex(self):
+        self.tool("reindex", self.directory)
+
+    def delete_in_restored_copy(self):
+        backup, restored = self.new_path("backup"), self.new_path("check")
+        self.tool("backup", "--copy", self.directory, backup)
+        self.tool("restore", backup, restored)
+        with self.start(restored, self.store) as broker:
+            for name in self.tiered_topics(self.model):
+                tiered.Topic(broker, name).delete()
+                harness.wait_until(
+                    lambda name=name: not any(tiered.remote_segments(broker, name, state) for state in range(3)),
+                    "an empty catalog",
+                )
+
+    def rebuild_from_store(self):
+        """The store alone gives a prefix of the log, which reaches at least to the local segments."""
+        for name in self.tiered_topics(self.model):
+            if not tiered.stored_files(self.store, name, ".log"):
+                continue
+            rebuilt = self.new_path("check")
+            self.start_broker(rebuilt, settings=SETTINGS).stop()
+            self.tool("import", rebuilt, name, *self.store_option())
+            with self.start_broker(rebuilt, settings=SETTINGS) as broker, Client(broker) as client:
+                records = client.read(name)
+            entries = self.model.topics[name].partitions[0].entries
+            local_start = min(int(path.stem) for path in (self.directory / f"{name}-0").glob("*.log"))
+            end_offset = max(local_start, records[-1].offset + 1)
+            assert records == [(o, entry.key, entry.value) for o, entry in entries.items() if o < end_offset]
 
 
 OPERATIONS = [
@@ -329,10 +469,13 @@ OPERATIONS = [
 ]
 
 
-def shuffled_forever(generator):
+TIERED_OPERATIONS = [*OPERATIONS, "reindex", "delete_in_restored_copy", "rebuild_from_store"]
+
+
+def shuffled_forever(generator, operations):
     """Every operation occurs once before any occurs again, so even a short run uses all of them."""
     while True:
-        yield from generator.sample(OPERATIONS, len(OPERATIONS))
+        yield from generator.sample(operations, len(operations))
 
 
 def seeds():
@@ -345,4 +488,11 @@ def seeds():
 def test_any_sequence_of_operations_loses_nothing(seed, tmp_path, cordwood, start_broker):
     print(f"CORDWOOD_SEED={seed}")
     history = History(seed, tmp_path, cordwood, start_broker)
-    history.run(rounds=6 if seed <= 2 else 12, operations=shuffled_forever(history.random))
+    history.run(rounds=6 if seed <= 2 else 12, operations=shuffled_forever(history.random, OPERATIONS))
+
+
+@pytest.mark.parametrize("seed", seeds())
+def test_any_sequence_of_operations_on_tiered_topics_loses_nothing(seed, tmp_path, cordwood, start_broker):
+    print(f"CORDWOOD_SEED={seed}")
+    history = TieredHistory(seed, tmp_path, cordwood, start_broker)
+    history.run(rounds=6, operations=shuffled_forever(history.random, TIERED_OPERATIONS))

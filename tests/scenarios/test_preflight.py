@@ -75,7 +75,6 @@ def rejection(start_broker):
 
 
 UNSAFE_METADATA = {
-    "tiered topic": (topic_setting("remote.storage.enable", "true"), f"for 1 topic: {TOPIC}"),
     "feature level": (feature_level("metadata.version", 99), "metadata.version at level 99"),
     "unknown feature": (feature_level("future.version", 1), "future.version at level 1"),
     "record type": (bytes([1, 99, 0, 0]), "record id 99"),
@@ -103,18 +102,19 @@ def test_unsafe_metadata_stops_every_writer(case, data, golden, rejection, cordw
     assert not (tmp_path / "data.quarantine").exists()
 
 
-def test_tiered_directory_can_be_read_and_copied_whole_but_not_by_topic(data, golden, cordwood, fingerprint, tmp_path):
+def test_tiered_topic_stops_a_broker_without_a_store_but_no_tool(data, rejection, cordwood, fingerprint, tmp_path):
     append_metadata(data, topic_setting("remote.storage.enable", "true"))
-    cordwood("explain", "retention", data)
+    before = fingerprint(data)
+    assert f"for 1 topic: {TOPIC}" in rejection(data)
+    (tmp_path / "server.properties").touch()
+    verified = cordwood("verify", data, "--config", "server.properties", check=False)
+    assert verified.returncode == 1 and "no remote storage is configured" in verified.stdout
+    cordwood("verify", data)
+    assert fingerprint(data) == before
+    cordwood("roll", data)
     cordwood("backup", data, "saved")
     cordwood("restore", "saved", "whole")
-    assert (tmp_path / "whole" / METADATA_LOG).read_bytes() == (data / METADATA_LOG).read_bytes()
-    assert "tiered storage" in cordwood("restore", "saved", "part", TOPIC, check=False).stderr
-    assert not (tmp_path / "part").exists()
-    target = golden("fresh-formatted", "target")
-    before = fingerprint(target)
-    assert "tiered storage" in cordwood("import", target, data / f"{TOPIC}-0", check=False).stderr
-    assert fingerprint(target) == before
+    assert "remote.storage.enable=true is not carried over" in cordwood("restore", "saved", "part", TOPIC).stderr
 
 
 def test_tiered_log_is_recognized_without_its_metadata(golden, rejection, cordwood, fingerprint):
@@ -181,12 +181,12 @@ def test_tools_find_a_separate_metadata_directory(data, cordwood, fingerprint, t
     cordwood("roll", f"{data},{metadata}")
     assert fingerprint(metadata) == untouched
     assert f"metadata in {metadata}" in cordwood("explain", "start", f"{data},{metadata}").stdout
-    append_metadata(metadata, topic_setting("remote.storage.enable", "true"))
+    append_metadata(metadata, topic_setting("retention.ms", "forever"))
     (tmp_path / "server.properties").write_text(f"metadata.log.dir={metadata}\n")
     for directories in ([f"{data},{metadata}"], [data, "--config", "server.properties"]):
         for command in ("roll", "repair", "verify"):
             done = cordwood(command, *directories, check=False)
-            assert done.returncode != 0 and "remote.storage.enable=true" in done.stdout + done.stderr, done
+            assert done.returncode != 0 and "retention.ms=forever" in done.stdout + done.stderr, done
 
 
 def test_golden_record_types_are_those_in_the_jars_of_kafka():
