@@ -154,8 +154,6 @@ constexpr Binding kBindings[] = {
 constexpr Binding kRemoteLogBindings[] = {
     {"remote.log.metadata.custom.metadata.max.bytes",
      assign_remote<&RemoteLogConfig::metadata_custom_metadata_max_bytes>},
-    {"remote.log.index.file.cache.total.size.bytes",
-     assign_remote<&RemoteLogConfig::index_file_cache_total_size_bytes>},
     {"remote.log.manager.copier.thread.pool.size", assign_remote<&RemoteLogConfig::manager_copier_thread_pool_size>},
     {"remote.log.manager.expiration.thread.pool.size",
      assign_remote<&RemoteLogConfig::manager_expiration_thread_pool_size>},

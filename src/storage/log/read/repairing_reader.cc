@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <cstddef>
 #include <utility>
 
 #include "storage/health/log_integrity.h"
@@ -105,6 +106,9 @@ Result<LocalAborts> RepairingReader::aborted_transactions(Offset from, Offset en
       LogRead read;
       read.search = {.list = segments_.published(), .from = from, .end = end};
       if (read.search.list->empty()) return context_.lifecycle().rejection();
+      // The range may reach into the local log. The search must not stop before the segment in which it ends.
+      const std::size_t last = floor_segment(*read.search.list, end - OffsetDelta{1});
+      read.search.first = last == read.search.list->size() ? 0 : last;
       TRY(reader.resume(read, ReadMode::may_wait));
       TRY(finish_aborted_search(reader, read));
       // The index of a segment that has left the log meanwhile was used without a verification.
