@@ -157,8 +157,9 @@ TEST_F(TieredRepairTest, AFollowerKeepsRecordsThatNeitherTheLeaderNorTheStoreHas
   delete_from_catalog(Offset{15});
   cluster_.start(3);
   cluster_.wait_until([&] { return cluster_.journal().count("which neither the leader nor remote storage has") > 0; });
-  EXPECT_EQ(cluster_.log(3, orders_).log_end_offset(), Offset{18});
-  EXPECT_TRUE(disk(3).exists(file(15)).value());
+  cluster_.run_for({5'000});
+  EXPECT_THAT(cluster_.isr(orders_), testing::Not(testing::Contains(3)));
+  EXPECT_EQ(open(3, file(15))->size().value(), ByteCount{3 * kBatchBytes});
 }
 
 TEST_F(TieredRepairTest, ASegmentThatOnlyTheCatalogHasLostIsCopiedFromAPeerAndUploadedAgain) {
@@ -192,7 +193,7 @@ class TieredSingleNodeTest : public testing::Test {
 
 TEST_F(TieredSingleNodeTest, ACorruptSegmentIsDroppedOnceItsRemoteCopyHasBeenRead) {
   cluster_.simulation().remote_store().add_rule(
-      {.fault = remote_log::StoreFault::corrupt, .key_part = ".log", .times = remote_log::FaultRule::kAlways});
+      {.fault = remote_log::StoreFault::truncated, .key_part = ".log", .times = remote_log::FaultRule::kAlways});
   corrupt_second_segment();
   cluster_.wait_until([&] { return cluster_.journal().count("cannot take its place yet") > 0; });
   EXPECT_EQ(tiering().local_start_offset(), Offset{0});

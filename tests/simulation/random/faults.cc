@@ -62,6 +62,7 @@ FaultInjector::FaultInjector(World& world, DiskFaults& disks)
   if (world_.is_tiered) {
     const Kind of_tiering[] = {
         {"periods of store errors", 6, &FaultInjector::fail_store_calls, true},
+        {"corrupt store reads", 4, &FaultInjector::corrupt_store_reads, true},
         {"store outages", 3, &FaultInjector::cut_off_store, true},
         {"stalled store calls", 5, &FaultInjector::stall_store_calls, true},
         {"wiped disks", 4, &FaultInjector::wipe_broker},
@@ -404,16 +405,28 @@ bool FaultInjector::delete_records() {
 
 bool FaultInjector::fail_store_calls() {
   remote_log::FaultRates rates;
-  for (int* rate : {&rates.error_before, &rates.error_after, &rates.missing, &rates.truncated, &rates.corrupt}) {
+  for (int* rate : {&rates.error_before, &rates.error_after, &rates.missing}) {
     if (world_.one_in(2)) *rate = static_cast<int>(world_.between(20, 180));
   }
   const std::int64_t duration = duration_ms();
   cluster_.journal().note(
-      fmt::format("fail calls to the store for {} ms; of 1000, {} before and {} after the effect, and "
-                  "{}/{}/{} reads are missing/truncated/corrupt",
-                  duration, rates.error_before, rates.error_after, rates.missing, rates.truncated, rates.corrupt));
+      fmt::format("for {} ms, fail {} of 1000 store calls before and {} after their effect, and {} reads", duration,
+                  rates.error_before, rates.error_after, rates.missing));
   cluster_.remote_store().set_rates(rates);
   world_.after(duration, [this] { cluster_.remote_store().set_rates({}); });
+  return true;
+}
+
+// A transaction index has no checksum, so a wrong one may leave no evidence.
+bool FaultInjector::corrupt_store_reads() {
+  const remote_log::FaultRule rule{
+      .fault = world_.one_in(3) ? remote_log::StoreFault::truncated : remote_log::StoreFault::corrupt,
+      .key_part = world_.any_of<std::string>({".log", ".log", ".index", ".snapshot", ".leader_epoch_checkpoint"}),
+      .times = world_.between(1, 4)};
+  cluster_.journal().note(fmt::format("spoil the next {} reads of {} objects", rule.times, rule.key_part));
+  if (rule.key_part == ".log" && rule.fault == remote_log::StoreFault::corrupt)
+    world_.history.tolerate_fetched_epochs();
+  cluster_.remote_store().add_rule(rule);
   return true;
 }
 

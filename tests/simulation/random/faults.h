@@ -94,6 +94,7 @@ class FaultInjector {
   bool delete_records();
 
   bool fail_store_calls();
+  bool corrupt_store_reads();
   bool cut_off_store();
   bool stall_store_calls();
 

@@ -124,10 +124,10 @@ TEST_P(RandomTieringFaults, KeepEveryRecordInSomeTier) {
   if (std::getenv("CORDWOOD_LONG") == nullptr) return;
   const std::uint64_t first_long = kFirstTieredSeed + kFirstLongSeed + GetParam() * kLongTieredSeedsPerPart;
   run_seeds(first_long, first_long + kLongTieredSeedsPerPart - 1, coverage);
-  for (const char* event :
-       {"remote reads", "failed remote reads", "deleted attempts", "periods of remote retention",
-        "periods of store errors", "store outages", "stalled store calls", "kills", "power cuts", "wiped disks",
-        "removed replicas", "record deletions", "missing segments", "copied ranges", "ranges copied from the store"}) {
+  for (const char* event : {"remote reads", "failed remote reads", "deleted attempts", "periods of remote retention",
+                            "periods of store errors", "corrupt store reads", "store outages", "stalled store calls",
+                            "kills", "power cuts", "wiped disks", "removed replicas", "record deletions",
+                            "missing segments", "copied ranges", "ranges copied from the store"}) {
     EXPECT_GT(coverage[event], 0) << event;
   }
 }

@@ -39,17 +39,18 @@ void RemoteStarter::find_start(const Request& request, Done done) {
   list_offset(search, special_offsets::kEarliest, [this, search](Listed start) {
     if (start.offset < Offset{0}) return end(search, Error{Errc::io, "the leader does not know its log start"});
     search->log_start = start.offset;
-    const bool can_ask = replica_list_offsets_version(search->request.metadata_version) >=
-                         special_offsets::kEarliestPendingUploadVersion;
-    search->request.skips_uploaded&& can_ask ? find_first_pending(search) : find_local_start(search);
+    const bool can_ask =
+        replica_list_offsets_version(search->request.metadata_version) >= special_offsets::kLatestTieredVersion;
+    search->request.skips_uploaded&& can_ask ? find_last_uploaded(search) : find_local_start(search);
   });
 }
 
-// A leader also has no such offset if all its records are copied. Kafka's follower then waits for the next write.
-void RemoteStarter::find_first_pending(const SearchPtr& search) {
-  list_offset(search, special_offsets::kEarliestPendingUpload, [this, search](Listed pending) {
-    pending.offset < Offset{0} || pending.epoch < LeaderEpoch{0} ? find_local_start(search)
-                                                                 : find_last_epoch(search, pending);
+// Kafka's follower asks for the offset after this one (-6). That needs a later metadata.version, and the leader reports
+// none if all its records are uploaded.
+void RemoteStarter::find_last_uploaded(const SearchPtr& search) {
+  list_offset(search, special_offsets::kLatestTiered, [this, search](Listed last) {
+    if (last.offset < search->log_start || last.epoch < LeaderEpoch{0}) return find_local_start(search);
+    download(search, next(last.offset), last.epoch);
   });
 }
 

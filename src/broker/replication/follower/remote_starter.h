@@ -57,7 +57,7 @@ class RemoteStarter {
   };
   using SearchPtr = std::shared_ptr<Search>;
 
-  void find_first_pending(const SearchPtr& search);
+  void find_last_uploaded(const SearchPtr& search);
   void find_local_start(const SearchPtr& search);
   void find_last_epoch(const SearchPtr& search, Listed first_local);
   void download(const SearchPtr& search, Offset next_offset, LeaderEpoch last_epoch);

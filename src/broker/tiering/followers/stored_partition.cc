@@ -136,10 +136,16 @@ Result<ByteVector> StoredPartition::read_producers(const LogHistory& history, Of
 Result<ByteVector> StoredPartition::read(const LogHistory& history, Offset from) {
   const remote_log::BatchQuery query{
       .from = from, .end = history.log_end(), .pattern = remote_log::ReadPattern::sequential};
-  const FileRange range =
-      TRY(reader_.read(remote_log::SegmentChain(catalog_, history), query, history.log_end(), stop_)).range;
+  const remote_log::SegmentChain chain(catalog_, history);
+  const FileRange range = TRY(reader_.read(chain, query, history.log_end(), stop_)).range;
   ByteVector bytes(static_cast<std::size_t>(range.size.value));
   if (!bytes.empty()) bytes.resize(TRY(range.source->read_at(range.position, bytes)));
+  // No checksum covers a batch's leader epoch. A repair that rejects the batch must not get it from the cache again.
+  const storage::ReplicatedBatches read = storage::split_replicated_batches(bytes);
+  const auto odd = std::ranges::find_if(read.batches, [&](const storage::BatchToAppend& batch) {
+    return history.epoch_of(batch.info.last_offset) != LeaderEpoch{batch.info.leader_epoch};
+  });
+  if (odd != read.batches.end()) reader_.forget(TRY(chain.holding(odd->info.last_offset)).segment);
   return bytes;
 }
 
