@@ -249,7 +249,7 @@ TEST_F(LastTieredOffsetTest, ANewFollowerSkipsAllUploadedRecords) {
   EXPECT_EQ(local_start(3), Offset{15});
 }
 
-TEST_F(LastTieredOffsetTest, ItAlsoDoesAfterOffsetOutOfRange) {
+TEST_F(LastTieredOffsetTest, ANewFollowerAlsoSkipsThemAfterOffsetOutOfRange) {
   const protocol::DeleteRecordsRequest request{.topics = {{orders_.topic, {{0, 6}}}}, .timeout_ms = 5'000};
   cluster_.call<protocol::DeleteRecordsResponse>(1, request);
   replace_third_replica();

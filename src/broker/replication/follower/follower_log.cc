@@ -207,17 +207,22 @@ Result<bool> FollowerLog::move_into_range(const LogBounds& leader) {
 }
 
 Result<bool> FollowerLog::start_after_remote(const FollowerStart& start) {
-  return change_position([&](storage::PartitionLog& log) -> Result<void> {
-    const Offset old_end = log.log_end_offset();
-    const Offset next_offset = start.remote ? start.remote->prefix.next_offset : start.log_start;
-    if (next_offset <= old_end) return {};
-    if (!start.remote) return restart(log, next_offset, "the leader has deleted the records before that offset");
-    TRY(check_remote_copy(log, start));
+  const storage::PartitionLog& current = *partition_->log();
+  const Offset old_end = current.log_end_offset();
+  const Offset next_offset = start.remote ? start.remote->prefix.next_offset : start.log_start;
+  if (next_offset <= old_end) return false;
+  if (!start.remote) return move_into_range({start.log_start, start.log_start});
+
+  // An error inside change_position() counts as a failure of the disk, which these are not.
+  if (!current.tiering().is_tiered()) return Error{Errc::closed, "its topic is not tiered on this broker"};
+  TRY(check_remote_copy(current, start));
+  std::optional<Error> rejection;
+  const bool has_moved = TRY(change_position([&](storage::PartitionLog& log) -> Result<void> {
     const bool had_records = log.tiering().local_start_offset() < old_end;
     const Result<void> restarted = context_.logs.restart_after_remote(log.partition(), start.remote->prefix);
-    // These two have changed nothing.
     if (!restarted && (restarted.error().code == Errc::corrupt || restarted.error().code == Errc::invalid)) {
-      return Error{Errc::invalid, restarted.error().message()};
+      rejection = restarted.error();
+      return {};
     }
     TRY(fail_directory_on_error(log, restarted));
     if (had_records) note_truncation(old_end, next_offset);
@@ -225,7 +230,9 @@ Result<bool> FollowerLog::start_after_remote(const FollowerStart& start) {
         "{}: restarted the log at offset {} to follow broker {} in epoch {}. Offsets {} to {} stay in remote storage",
         log.partition().to_string(), next_offset, leader_, leader_epoch_, start.log_start, next_offset.value - 1);
     return {};
-  });
+  }));
+  if (rejection) return *rejection;
+  return has_moved;
 }
 
 // The leader reports a divergence first, so the local records are part of its history.
