@@ -62,7 +62,8 @@ struct RemoteLogManager::Parts {
         remote_shards(deps.role.has_other_brokers()
                           ? std::make_unique<RemoteShards>(env, control, *deps.role.control_loop())
                           : nullptr),
-        catalog_log({env, control, *disk, catalog, local_shards, remote_shards.get(), [this] { sweeper->run_now(); }}),
+        catalog_log({env, control, *disk, catalog, local_shards, remote_shards.get(), [this] { sweeper->run_now(); },
+                     [this] { tasks.run_now(nullptr); }}),
         copiers(control, runners.store, env.config.remote_log.manager_copier_thread_pool_size),
         expirers(control, runners.store, env.config.remote_log.manager_expiration_thread_pool_size),
         quota(env.config.remote_log),

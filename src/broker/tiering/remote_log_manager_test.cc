@@ -32,7 +32,7 @@ class RemoteLogManagerTest : public testing::Test {
     broker->start_options.object_store = store.faults;
     broker->restart();
     Settings all = topic_settings;
-    all.insert({{"remote.storage.enable", "true"}, {"local.retention.bytes", "1"}, {"retention.ms", "-1"}});
+    all.insert({{"remote.storage.enable", "true"}, {"local.retention.bytes", "0"}, {"retention.ms", "-1"}});
     broker->create_topic("events", 1, all);
     partition = {broker->topic_id("events"), {"events", {0}}};
     broker->run_remote_tasks();
@@ -300,8 +300,7 @@ TEST_F(RemoteLogManagerTest, WritesTheCatalogBackIfItsTopicIsDeleted) {
   close_segments(2);
   broker->tier("events");
   delete_topic(kRemoteLogMetadataTopic);
-  broker->step_until([&] { return (*broker)->partitions().find(kRemoteLogMetadataTopic, {0}) != nullptr; });
-  broker->run_remote_tasks();
+  broker->step_until([&] { return lines_with("Wrote the remote segments of events-0 back") == 1; });
   broker->restart();
   EXPECT_EQ(totals().segments, 2);
   EXPECT_EQ(stored_segments(), 2U);

@@ -88,6 +88,10 @@ void CatalogLog::replay_from_start(PartitionId id) {
   deps_.catalog.for_each_loaded([&](const remote_log::PartitionCatalog& catalog) {
     if (!catalog.empty() && deps_.catalog.shard_of(catalog.partition()) == id) lost_.insert(catalog.partition());
   });
+  shard.waiting_for_end.emplace_back([this, id](const Result<void>&) {
+    const auto is_in_shard = [&](const auto& partition) { return deps_.catalog.shard_of(partition) == id; };
+    if (std::ranges::any_of(lost_, is_in_shard)) deps_.on_rewrite_possible();
+  });
 }
 
 ShardAccess& CatalogLog::access_to(const ShardAddress& address) const {
@@ -238,7 +242,7 @@ void CatalogLog::on_replayed(const ShardRead& read, const Replayed& replayed) {
 }
 
 void CatalogLog::on_out_of_range(const ShardRead& read, std::uint64_t replay) {
-  access_to(read.address).find_offset(read.address, ShardBound::log_start, [this, read, replay](Result<Offset> start) {
+  auto on_start = [this, read, replay](const Result<Offset>& start) {
     const PartitionId id = read.address.shard;
     if (!end_fetch(id, replay)) return;
     if (!start) return fail(id, start.error());
@@ -256,7 +260,8 @@ void CatalogLog::on_out_of_range(const ShardRead& read, std::uint64_t replay) {
         "{}-{} was truncated below offset {}. The leaders of its partitions write back what they know", kMetadataTopic,
         id, read.from);
     replay_from_start(id);
-  });
+  };
+  access_to(read.address).find_offset(read.address, ShardBound::log_start, std::move(on_start));
 }
 
 bool CatalogLog::end_fetch(PartitionId id, std::uint64_t replay) {

@@ -36,6 +36,7 @@ class CatalogLog {
     ShardAccess& local;
     ShardAccess* remote = nullptr;  // null without other brokers
     std::function<void()> on_shard_loaded;
+    std::function<void()> on_rewrite_possible;  // a shard that lost records can be written again
   };
 
   explicit CatalogLog(Dependencies deps);

@@ -39,7 +39,6 @@ Result<Partition::Appended> LocalShards::append_to(const std::shared_ptr<Partiti
   if (!partition->has_enough_replicas(partition->log()->config().min_insync_replicas)) {
     return shard_error(shard, ErrorCode::NOT_ENOUGH_REPLICAS);
   }
-  // Unlike a client's append, this one is allowed on a nearly full disk, which uploads can free.
   Partition::Appended appended =
       partition->append(batch, storage::AppendOrigin::coordinator, storage::DueFlush::by_caller);
   if (appended.code != ErrorCode::NONE) {
