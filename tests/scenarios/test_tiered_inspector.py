@@ -124,8 +124,11 @@ def test_records_are_read_from_both_tiers(filled):
     assert_shows_all_records(inspector, topic)
 
 
-def test_a_lookup_and_a_life_include_the_remote_tier(filled):
-    _, topic, inspector, tiers = filled
+def test_a_lookup_and_a_life_include_the_remote_tier(running):
+    topic = tiered.Topic(running).create(PARTLY_LOCAL)
+    topic.fill(6)
+    inspector = inspector_of(running)
+    tiers = settled_tiers(inspector)
     remote, local = topic.written[31].offset, topic.written[-1].offset
     for offset, is_remote in ((remote, True), (local, False)):
         for question in (f"offset={offset}", f"timestamp_ms={topic.timestamps[offset]}"):

@@ -84,11 +84,12 @@ class TieredStorage {
     TRY(produce({"gina"}));
     TRY(run_remote_tasks());
     broker_.logs().check_retention();
-    return show("The store is down", "cut off the store; produce gina; run the copy task and the retention check",
-                fmt::format("The write succeeds, because it needs only the disk. The upload of segment {} fails. That "
-                            "segment is older than local.retention.ms, but it is kept until it has a copy. An outage "
-                            "costs disk space, and no records.",
-                            log().tiering().local_start_offset()));
+    return show(
+        "The store is down", "cut off the store; produce gina; run the copy task and the retention check",
+        fmt::format("The write succeeds, because it needs only the disk. The upload of segment {} fails, and the "
+                    "broker marks the attempt for deletion. The local segment is older than local.retention.ms, but it "
+                    "is kept until it has a copy. An outage costs disk space, and no records.",
+                    log().tiering().local_start_offset()));
   }
 
   Result<void> show_recovery() {

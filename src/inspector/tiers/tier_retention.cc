@@ -40,9 +40,7 @@ std::string remote_loss_sentence(const RemoteLoss& loss) {
 
 Result<RemoteLoss> find_remote_loss(const PartitionAt& at, const storage::LogConfig& config, TimestampMs now) {
   remote_log::RetainedLog log = TRY(retained_log_at(at, now));
-  storage::LogConfig total = config;
-  total.remote_storage_enable = false;
-  log.limits = storage::RetentionLimits::of(total);
+  log.limits = remote_log::total_limits_of(config);
   log.is_switched_off = config.is_tiering_switched_off();
   if (log.is_switched_off) log.log_start = at.log->tiering().local_start_offset();
 

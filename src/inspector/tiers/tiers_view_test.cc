@@ -34,7 +34,8 @@ class TiersViewTest : public testing::Test {
                                             .size = {100},
                                             .epochs = {{{epoch}, {base}}}};
     ASSERT_TRUE(catalog_.add(segment));
-    if (state != SegmentState::copy_started) ASSERT_TRUE(catalog_.update(update_of(segment, state, {1}, {0})));
+    if (state == SegmentState::copy_started) return;
+    ASSERT_TRUE(catalog_.update(update_of(segment, state, {1}, {0})));
   }
 
   // A partition that starts at 0, and has only an empty local segment at `local_start`.

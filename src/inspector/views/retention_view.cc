@@ -78,7 +78,7 @@ std::string age_words(const storage::RetentionVerdict& verdict, TimestampMs now)
   return fmt::format("its newest record is {} old", duration_words({age}));
 }
 
-std::string when_words(const storage::RetentionVerdict& verdict, TimestampMs now) {
+std::string when_words(const storage::RetentionVerdict& verdict, Offset uploaded_end, TimestampMs now) {
   std::string text;
   if (verdict.goes_at && verdict.goes_at->value > now.value) {
     text =
@@ -89,7 +89,10 @@ std::string when_words(const storage::RetentionVerdict& verdict, TimestampMs now
     text += fmt::format("once {}the log has grown by another {}", verdict.segment.active ? "it has rolled and " : "",
                         size_words(*verdict.goes_after));
   }
-  return text.empty() ? text : fmt::format(" It will be deleted {}{}.", text, verdict.limits.is_local ? ", if it has been copied by then" : "");
+  if (text.empty()) return text;
+  if (!verdict.limits.is_local) return fmt::format(" It will be deleted {}.", text);
+  const bool is_copied = verdict.segment.next_offset <= uploaded_end && !verdict.segment.active;
+  return fmt::format(" It will be deleted from the disk {}{}.", text, is_copied ? "" : ", if it has been copied by then");
 }
 
 // The largest timestamp by the last entry of the time index, where no log knows it; else the file's time. Errors: io.
@@ -126,7 +129,7 @@ std::string JudgedSegments::says(const storage::RetentionVerdict& verdict, Times
                            time_limit_words(limits, what_if));
     }
   }
-  const std::string when = when_words(verdict, now);
+  const std::string when = when_words(verdict, uploaded_end, now);
   switch (verdict.hold) {
     case storage::RetentionHold::unlimited:
       return fmt::format("This segment is kept: {}, and {}.", time_limit_words(limits, what_if),
@@ -139,7 +142,7 @@ std::string JudgedSegments::says(const storage::RetentionVerdict& verdict, Times
     case storage::RetentionHold::within_limits:
     case storage::RetentionHold::future_timestamp: {
       std::string why =
-          limits.retention_ms >= DurationMs{0}
+          limits.retention_ms >= DurationMs{0} && (limits.has_local_ms || !limits.has_local_bytes || limits.retention_bytes < ByteCount{0})
               ? fmt::format("{}, and {}", age_words(verdict, now), time_limit_words(limits, what_if))
               : fmt::format("{}, and the log would be smaller than that without it", size_limit_words(limits, what_if));
       if (verdict.unit == storage::TimestampUnit::seconds)
@@ -192,7 +195,8 @@ JudgedSegments judge_segments(const PartitionAt& at, const ExtentAt& extent, con
   // A log that is tiered only by its files keeps its log start.
   if (at.tier && at.log && !at.log->config().remote_storage_enable) limits.is_local = true;
   storage::RetentionWalk walk(limits, extent.log_start, extent.high_watermark, total, now);
-  if (const auto highest = at.log ? at.log->tiering().highest_remote_offset() : std::nullopt) walk.set_uploaded_end(next(*highest));
+  if (const auto highest = at.log ? at.log->tiering().highest_remote_offset() : std::nullopt) judged.uploaded_end = next(*highest);
+  walk.set_uploaded_end(judged.uploaded_end);
   int reads = 0;
   for (std::size_t i = 0; i < extent.segments.size() && i < sizes.size(); ++i) {
     const SegmentAt& segment = extent.segments[i];
@@ -235,10 +239,12 @@ Result<api::Retention> view_retention(const PartitionAt& at, const api::Retentio
   if (query.retention_ms) {
     if (*query.retention_ms < -1) return Error{Errc::invalid, "retention_ms: must be -1 or more"};
     config.retention_ms = DurationMs{*query.retention_ms};
+    config.retention_ms_source = storage::SettingSource::topic;
   }
   if (query.retention_bytes) {
     if (*query.retention_bytes < -1) return Error{Errc::invalid, "retention_bytes: must be -1 or more"};
     config.retention_bytes = ByteCount{*query.retention_bytes};
+    config.retention_bytes_source = storage::SettingSource::topic;
   }
   if (query.cleanup_policy) {
     const auto policy = TRY(parse_policy(*query.cleanup_policy));

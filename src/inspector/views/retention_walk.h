@@ -25,6 +25,7 @@ struct JudgedSegments {
   std::int64_t goes_segments = 0;                   // of all
   ByteCount goes_bytes;
   std::int64_t goes_records = 0;
+  Offset uploaded_end{0};  // remote storage has the records below it
   bool complete = true;  // false: of some segments nobody knows the largest timestamp yet; the next look knows more
   // Segments whose files cannot be read, with the reason. A check of the broker fails there, so that they stay.
   std::map<Offset, std::string> unreadable;

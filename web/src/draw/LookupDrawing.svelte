@@ -31,6 +31,8 @@
   const offsetProbes = $derived(probesOf(lookup.steps, 'offset_probe', offsetTotal));
   const fileOf = (kind: api.LookupStepKind): string =>
     lookup.steps.find((one) => one.kind === kind)?.file ?? 'the index';
+  // The size of a remote index is not known.
+  const among = $derived(lookup.in_remote_storage ? 'among at least' : 'among');
   const scan = $derived(lookup.steps.find((one) => one.kind === 'scan') ?? null);
   const marks = $derived(
     lookup.segment === null || lookup.position === null
@@ -66,11 +68,9 @@
   {#if timeProbes.length > 0}
     <figure>
       <figcaption>
-        Binary search in <span class="mono">{fileOf('time_probe')}</span>: {plural(timeProbes.length, 'probe')} among {plural(
-          timeTotal,
-          'entry',
-          'entries',
-        )}
+        Binary search in <span class="mono">{fileOf('time_probe')}</span>: {plural(timeProbes.length, 'probe')}
+        {among}
+        {plural(timeTotal, 'entry', 'entries')}
       </figcaption>
       <ProbeDrawing probes={timeProbes} total={timeTotal} file={fileOf('time_probe')} byTime={true} />
     </figure>
@@ -78,7 +78,8 @@
   {#if offsetProbes.length > 0}
     <figure>
       <figcaption>
-        Binary search in <span class="mono">{fileOf('offset_probe')}</span>: {plural(offsetProbes.length, 'probe')} among
+        Binary search in <span class="mono">{fileOf('offset_probe')}</span>: {plural(offsetProbes.length, 'probe')}
+        {among}
         {plural(offsetTotal, 'entry', 'entries')}
       </figcaption>
       <ProbeDrawing probes={offsetProbes} total={offsetTotal} file={fileOf('offset_probe')} byTime={false} {marked} />

@@ -20,7 +20,7 @@
     <path d="M4 1V7M1 4H7" stroke="var(--ground)" stroke-width="1.3" fill="none" />
   </pattern>
   <pattern id="{id}-uncopied" width="5" height="5" patternUnits="userSpaceOnUse">
-    <rect width="2" height="5" fill="var(--ground)" opacity="0.75" />
+    <rect width="5" height="2" fill="var(--ground)" opacity="0.75" />
   </pattern>
   <pattern id="{id}-uploading" width="10" height="8" patternUnits="userSpaceOnUse">
     <path d="M1 6L5 2L9 6" stroke="var(--ground)" stroke-width="1.5" fill="none" />

@@ -76,7 +76,7 @@ export const grammar: Readonly<Record<Kind, Sign>> = {
   uncopied: {
     label: 'not copied yet',
     pattern: 'barred',
-    path: 'M2 3H10V9H2ZM4.7 3V9M7.3 3V9',
+    path: 'M2 3H10V9H2ZM2 6H10',
     says: 'A closed segment that stays on the disk until it has been copied to remote storage.',
   },
   uploading: {

@@ -125,20 +125,17 @@
         >{/if}</Sentence
     >
     <dl class="facts">
-      <div>
-        <dt>bytes read</dt>
-        <dd><From of="The total for all steps.">{exactBytes(found.bytes_read)}</From></dd>
-      </div>
-      <div>
-        <dt>reads</dt>
-        <dd>
-          <From
-            of={found.in_remote_storage
-              ? 'Reads of the remote segment and its indexes. A cache may have served them.'
-              : 'File system reads and accesses to the memory-mapped index.'}>{count(found.reads)}</From
-          >
-        </dd>
-      </div>
+      <!-- The reads from remote storage are of whole blocks, which a cache may have served. -->
+      {#if !found.in_remote_storage}
+        <div>
+          <dt>bytes read</dt>
+          <dd><From of="The total for all steps.">{exactBytes(found.bytes_read)}</From></dd>
+        </div>
+        <div>
+          <dt>reads</dt>
+          <dd><From of="File system reads and accesses to the memory-mapped index.">{count(found.reads)}</From></dd>
+        </div>
+      {/if}
       <div>
         <dt>time</dt>
         <dd><From of="The duration of the lookup, measured by the inspector.">{count(found.microseconds)} µs</From></dd>

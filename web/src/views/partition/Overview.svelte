@@ -153,7 +153,7 @@
   const verdicts = $derived.by(() => {
     const named = (name: string, one?: api.Segment): string[] =>
       one === undefined ? [] : [one.says.replace(/^This segment/, name)];
-    const hasOldest = shown.segments_before === 0 && shown.segments_total > 1;
+    const hasOldest = !shown.tiered && shown.segments_before === 0 && shown.segments_total > 1;
     const hasActive = shown.segments_before + shown.segments.length === shown.segments_total;
     return [
       ...(hasOldest ? named('The oldest segment', shown.segments[0]) : []),

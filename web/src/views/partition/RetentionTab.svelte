@@ -134,7 +134,7 @@
   const whyOf = (one: api.SegmentVerdict): string => {
     const why = one.says
       .replace(/^This segment (is kept|will be deleted): /, '')
-      .replace(/ It will be deleted (in|once) .*$/, '');
+      .replace(/ It will be deleted (in|once|from) .*$/, '');
     return capital(why);
   };
   const to = (parameters: Record<string, string | number>): string => href(['topics', topic, partition], parameters);
