@@ -230,8 +230,10 @@ def test_a_tls_endpoint_needs_its_authority(tmp_path, prefix, monkeypatch):
         del broker.overrides[PREFIX + "aws.certificate.check.enabled"]
         monkeypatch.setenv("AWS_CA_BUNDLE", str(ca.certificate))
         restart(broker)
-        topic.fill()
         assert_life_cycle(server, broker, topic, prefix)
+        large = tiered.Topic(broker).create({"internal.segment.bytes": 2 * MIB})  # Its body is announced with Expect.
+        large.append(size=MIB // 8)
+        assert_life_cycle(server, broker, large, prefix)
         broker.stop()
 
 

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <cstdint>
 #include <string>
 #include <thread>
 
@@ -130,6 +131,7 @@ class WebIdentityTest : public CredentialChainTest {
                     id, secret),
         "Date: Mon, 03 Feb 2020 04:00:00 GMT\r\n"));
   }
+  void pass_minutes(std::int64_t minutes) { clock.advance({minutes * 60'000}); }
   void deny(int status, std::string_view code) {
     sts.add(response_text(status, fmt::format("<ErrorResponse><Error><Code>{}</Code><Message>{}</Message></Error>"
                                               "</ErrorResponse>",
@@ -150,7 +152,7 @@ TEST_F(WebIdentityTest, ExchangesTheCurrentTokenOnFirstUseAndBeforeTheExpiry) {
             "Action=AssumeRoleWithWebIdentity&Version=2011-06-15&RoleArn=arn%3Aaws%3Aiam%3A%3A1"
             "%3Arole%2Fa&RoleSessionName=cordwood&WebIdentityToken=" +
                 token);
-  clock.advance({54 * 60'000});
+  pass_minutes(54);
   EXPECT_EQ(signer(), "first");
   clock.advance({60'000});
   write_file("/token", "rotated");
@@ -165,11 +167,11 @@ TEST_F(WebIdentityTest, ExchangesTheCurrentTokenOnFirstUseAndBeforeTheExpiry) {
 TEST_F(WebIdentityTest, UsesItsCredentialsUntilTheyExpireIfStsRejectsTheToken) {
   grant("first");
   EXPECT_EQ(signer(), "first");
-  clock.advance({56 * 60'000});
+  pass_minutes(56);
   deny(400, "InvalidIdentityToken");
   EXPECT_EQ(signer(), "first");
   EXPECT_EQ(signer(), "first");
-  clock.advance({5 * 60'000});
+  pass_minutes(5);
   deny(400, "InvalidIdentityToken");
   const Error error = store().remove("k", {}).error();
   EXPECT_EQ(error.code, Errc::invalid);
@@ -180,7 +182,7 @@ TEST_F(WebIdentityTest, UsesItsCredentialsUntilTheyExpireIfStsRejectsTheToken) {
 TEST_F(WebIdentityTest, AHungRenewalDelaysOnlyItsOwnRequest) {
   grant("first");
   EXPECT_EQ(signer(), "first");
-  clock.advance({56 * 60'000});
+  pass_minutes(56);
   sts.add("");
   const std::jthread renewer(
       [this](const std::stop_token& stop) { EXPECT_EQ(store().remove("k", stop).error().code, Errc::closed); });

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <utility>
 
 #include "remote_log/s3/aws_sources.h"
 #include "remote_log/s3/s3_testing.h"

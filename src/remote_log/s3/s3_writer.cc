@@ -15,7 +15,7 @@ namespace cordwood::remote_log::s3 {
 namespace {
 
 // S3 may take minutes to join the parts, and sends blanks meanwhile.
-constexpr DurationMs kCompleteUploadTimeout{10 * 60 * 1000};
+constexpr DurationMs kCompleteUploadTimeout{600'000};
 // The parts of an upload cost money until it is aborted, so even a stop waits this long for that.
 constexpr DurationMs kAbortAtStopTimeout{500};
 

@@ -18,7 +18,7 @@
 namespace cordwood::remote_log::s3 {
 namespace {
 
-constexpr DurationMs kWebIdentityRenewalMargin{5 * 60 * 1000};
+constexpr DurationMs kWebIdentityRenewalMargin{300'000};
 
 class WebIdentity {
  public:
