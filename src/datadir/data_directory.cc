@@ -199,9 +199,10 @@ Result<broker::Config> read_log_settings(io::FileSystem& fs, const std::string& 
   MemoryLogger quiet;
   broker::Config config = TRY(broker::Config::from_settings(kept, quiet));
   config.remote_log.is_enabled = has_remote_storage;
-  // A trial start takes the count from the directory unless the key is given.
-  if (has_remote_storage) {
-    config.given.try_emplace(kCatalogPartitionsKey, std::to_string(config.remote_log.metadata_topic_num_partitions));
+  if (const auto count = config.given.find(kCatalogPartitionsKey); count != config.given.end()) {
+    // from_settings() reads this key only together with a store.
+    std::int32_t& partitions = config.remote_log.metadata_topic_num_partitions;
+    partitions = storage::parse_number<std::int32_t>(broker::configs::trim(count->second)).value_or(partitions);
   }
   return config;
 }

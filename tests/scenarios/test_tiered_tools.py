@@ -1,6 +1,7 @@
 """The offline tools on tiered topics: they cover the remote records, and never delete or skip one."""
 
 import json
+import os
 import shutil
 from dataclasses import dataclass
 from pathlib import Path
@@ -14,7 +15,7 @@ from aiven_format import KeyPair
 from log_client import Client
 from record_batch import read_batches
 
-LOCAL_BYTES = 6000
+LOCAL_BYTES = 7000
 MARK = ".cordwood_shared_store"
 
 
@@ -41,7 +42,9 @@ class Node:
         return int(self.local_logs()[0].stem)
 
     def offsets(self, committed=False):
-        return [each.offset for each in self.topic.written if not committed or each.offset not in self.topic.uncommitted]
+        return [
+            each.offset for each in self.topic.written if not committed or each.offset not in self.topic.uncommitted
+        ]
 
     def start(self, data=None, store=None):
         broker = tiered.single_node(self.folder, store=store)
@@ -72,15 +75,16 @@ def lines(done):
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
-def fill(folder, store=None):
-    with tiered.single_node(folder, store=store).start() as broker:
+def fill(folder, store=None, product=tiered.CORDWOOD):
+    with tiered.single_node(folder, product, store=store).start() as broker:
         topic = tiered.Topic(broker).create({"local.retention.bytes": LOCAL_BYTES})
         topic.fill_with_transactions(rounds=3)
         topic.append()
 
         def has_settled():
             logs = sorted((folder / "data/events-0").glob("*.log"))
-            return topic.offset(tiered.LATEST_TIERED) + 1 == int(logs[-1].stem) and len(logs) <= 3
+            is_uploaded = topic.offset(tiered.LATEST_TIERED) + 1 == int(logs[-1].stem)
+            return is_uploaded and sum(path.stat().st_size for path in logs[1:]) < LOCAL_BYTES
 
         topic.wait_for(has_settled, "the uploads and local retention")
     return topic
@@ -189,7 +193,7 @@ def test_explain_covers_both_tiers(node, cordwood, untouched_store):
     assert len(remote) == len(node.remote_logs())
     assert [each["hold"] for each in verdicts if each["explains"] == "upload"] == ["active"]
 
-    offset = node.offsets()[30]
+    offset = 17  # The markers after it have later timestamps than all records.
     lookup = ["explain", "lookup", node.data, "events", "--json"]
     (found,) = lines(cordwood(*lookup, "--offset", offset, *node.store))
     assert found["remote"] and found["base_offset"] <= offset <= found["last_offset"]
@@ -451,7 +455,9 @@ def test_import_rejects_a_gap_unless_it_is_accepted(node, cordwood, empty, damag
     done = cordwood("import", empty, "events", "--accept-loss", "--json", *node.store, check=False)
     assert done.returncode == 1 and f"lost offsets {base_of(bad)} to {base_of(following) - 1}" in done.stderr
     cordwood("verify", empty)
-    assert_serves_uploads(node, empty, end, lines(done)[0]["aborted_transactions"], range(*map(base_of, (bad, following))))
+    assert_serves_uploads(
+        node, empty, end, lines(done)[0]["aborted_transactions"], range(*map(base_of, (bad, following)))
+    )
 
 
 def test_import_copes_with_duplicates_and_with_what_a_crash_leaves(node, cordwood, empty):
@@ -515,10 +521,27 @@ def test_the_tools_read_compressed_and_encrypted_objects(tmp_path, cordwood, emp
 
 @pytest.mark.long
 def test_the_tools_read_s3(tmp_path, cordwood, empty, monkeypatch):
-    monkeypatch.setattr("os.environ", s3_servers.without_aws_settings(tmp_path))
+    wanted = s3_servers.without_aws_settings(tmp_path)
+    for name in set(os.environ) - set(wanted):
+        monkeypatch.delenv(name)
+    for name in ("HOME", "AWS_EC2_METADATA_DISABLED"):
+        monkeypatch.setenv(name, wanted[name])
     (tmp_path / "s3").mkdir()
     with s3_servers.Minio(tmp_path / "s3").start() as server:
         rebuild_through_settings(tmp_path, cordwood, empty, server.settings("site/"))
+
+
+@pytest.mark.long
+@pytest.mark.kafka
+def test_the_tools_read_what_kafka_has_uploaded(tmp_path, cordwood, empty):
+    node = Node(tmp_path, fill(tmp_path, product=tiered.KAFKA))
+    assert find_offsets(cordwood, node.data, "events", *node.store) == node.offsets()
+    for command in ("reindex", "roll", "repair"):
+        cordwood(command, node.data)
+    assert "0 orphaned objects" in cordwood("verify", node.data, "--deep", *node.store).stdout
+    assert find_offsets(cordwood, node.data, "events", "--committed", *node.store) == node.offsets(committed=True)
+    (result,) = lines(cordwood("import", empty, "events", "--json", *node.store))
+    assert_serves_uploads(node, empty, uploaded_end(node), result["aborted_transactions"])
 
 
 @pytest.mark.long

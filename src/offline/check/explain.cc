@@ -88,9 +88,10 @@ struct Explaining {
 
   // Absent unless the log is tiered.
   std::optional<TierExplanation> tiers_of(const storage::PartitionLog& log) const {
-    const TieredLog* files = tier.log_in(log.directory());
-    if (files == nullptr) return std::nullopt;
-    return TierExplanation{session, tier, *files, log, now, json};
+    for (const auto& [directory, files] : tier.logs()) {
+      if (files.partition.name == log.partition()) return TierExplanation{session, tier, files, log, now, json};
+    }
+    return std::nullopt;
   }
 };
 

@@ -61,6 +61,9 @@ struct VerifyTask {
   bool has_other_replicas = false;
   storage::ReplicaHealth health = {};
   std::optional<LeaderEpoch> leader_epoch = std::nullopt;
+
+  // As the listing of its log directory has it, such as "./orders-0".
+  io::Path listed_path() const { return io::join(io::parent_of(directory), io::file_name(directory)); }
 };
 
 struct VerifyOutcome {
@@ -173,7 +176,7 @@ class Verify {
     for (const std::vector<io::Path>& list : log_dirs_) log_dirs.insert(log_dirs.end(), list.begin(), list.end());
     for (const VerifyTask& task : tasks_) log_dirs.emplace_back(io::parent_of(task.directory));
     tiers_ = TRY(open_cluster_tiers(options_, session_, "verify", log_dirs));
-    for (VerifyTask& task : tasks_) task.context.is_tiered = tier_of(tiers_, task.directory) != nullptr;
+    for (VerifyTask& task : tasks_) task.context.is_tiered = tier_of(tiers_, task.listed_path()) != nullptr;
     return {};
   }
 
@@ -183,7 +186,7 @@ class Verify {
     if (options_.has("no-download")) request.depth = RemoteDepth::sizes;
     for (const std::vector<io::Path>& list : log_dirs_) request.whole_log_dirs.insert(list.begin(), list.end());
     for (const VerifyTask& task : tasks_) {
-      if (task.only_file.empty()) request.partition_dirs.insert(task.directory);
+      if (task.only_file.empty()) request.partition_dirs.insert(task.listed_path());
     }
     RemoteCheckTotals totals;
     for (const ClusterTier& cluster : tiers_) verify_remote_tier(session_, cluster, request, totals);
