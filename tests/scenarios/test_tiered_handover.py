@@ -177,7 +177,7 @@ def metadata_by_segment(topic):
 
 
 def first_batch(topic, offset, committed=False):
-    """Returns the response to a fetch of one byte. Kafka may name aborted transactions beyond the batch."""
+    """Returns the response to a fetch of one byte. Kafka also names aborted transactions that do not matter."""
 
     def attempt():
         result = topic.fetch(offset, committed, max_bytes=1)
@@ -186,7 +186,11 @@ def first_batch(topic, offset, committed=False):
     result = topic.wait_for(attempt, f"a response from {topic.name} at {offset}")
     batches = read_batches(result.pop("records") or b"")
     if aborted := result["aborted_transactions"]:
-        result["aborted_transactions"] = [each for each in aborted if each["first_offset"] <= batches[0].last_offset]
+        result["aborted_transactions"] = [
+            each
+            for each in aborted
+            if each["producer_id"] == batches[0].producer_id and each["first_offset"] <= batches[0].last_offset
+        ]
     return result, [batch.data for batch in batches]
 
 
