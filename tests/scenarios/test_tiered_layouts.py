@@ -4,6 +4,7 @@ import json
 import shutil
 
 import aiven_format
+import harness
 import pytest
 import schema_wire
 import tiered
@@ -175,3 +176,23 @@ def test_a_vanished_archive_is_not_recreated_and_costs_no_record(tmp_path):
     away.rename(archive)
     topic.wait_until_remote_only()
     topic.assert_complete()
+
+
+def test_an_archive_cannot_pass_for_a_partition(start_broker, tmp_path):
+    archive = tmp_path / "data/archive-1"
+    with pytest.raises(harness.TestFailure, match="would look like a partition"):
+        start_broker(settings={"cordwood.remote.storage": archive.as_uri()})
+    assert not archive.exists()
+
+
+@pytest.mark.long
+def test_segments_of_many_pieces_are_copied_and_read_unchanged(tmp_path):
+    """Only these are large enough for direct I/O."""
+    broker = tiered.single_node(tmp_path).start()
+    topic = tiered.Topic(broker).create({"internal.segment.bytes": 6 << 20})
+    for _ in range(20):
+        topic.append(count=7, size=100_003)
+    topic.wait_until_remote_only()
+    topic.assert_complete()
+    stored = b"".join(path.read_bytes() for path in tiered.stored_files(tmp_path / "archive", suffix=".log"))
+    assert stored == b"".join(batch.data for batch in topic.batches())

@@ -223,6 +223,14 @@ TEST(LocalTieredLayout, NamesItsFilesAsKafkaDoes) {
                                                          stem + ".snapshot", stem + ".leader_epoch_checkpoint"));
 }
 
+TEST(LocalTieredLayout, AnEmptiedTransactionIndexDoesNotExposeAbortedRecords) {
+  TestStore store;
+  const RemoteSegment remote = store.upload(some_segment());
+  write_file(store.fs, "/archive/" + store.segments->keys(remote).back(), {});
+  const auto stored = store.segments->open(remote, {}).value();
+  EXPECT_EQ(stored->read_companion(Companion::txn_index, {}).error().code, Errc::corrupt);
+}
+
 TEST(AivenLayout, TheHeuristicLooksAtTheFirstBatch) {
   TestStore store(AivenSettings{.chunk_size = {64}, .compression = ChunkCompression::unless_compressed});
   const record::BatchOptions lz4{.compression = {.codec = record::Codec::lz4}};

@@ -66,6 +66,9 @@ class LocalTieredSegment final : public StoredSegment {
     const bool is_txn_index = which == Companion::txn_index;
     const std::string key = stem_ + tiered_file_suffix(which);
     Result<ByteVector> bytes = objects_.read_all(key, max_companion_size(which, size_), stop);
+    if (bytes && bytes->empty() && is_txn_index && needs_txn_index_) {
+      return Error{Errc::corrupt, fmt::format("{}/{} is truncated: it is empty", objects_.location(), key)};
+    }
     if (bytes) return std::optional(std::move(*bytes));
     if (is_txn_index && !needs_txn_index_ && bytes.error().code == Errc::not_found) return std::optional<ByteVector>();
     return bytes.error();
@@ -144,7 +147,8 @@ class LocalTieredLayout final : public SegmentStore {
     if (log == segment.objects.end()) {
       return Error{Errc::not_found, fmt::format("{}/{}.log does not exist", objects_->location(), stem)};
     }
-    return open_files(stem, log->size, find(tiered_file_suffix(Companion::txn_index)) != segment.objects.end());
+    const auto txn_index = find(tiered_file_suffix(Companion::txn_index));
+    return open_files(stem, log->size, txn_index != segment.objects.end() && txn_index->size.value > 0);
   }
 
  private:

@@ -2,10 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <utility>
 
-#include "base/text/strings.h"
 #include "base/text/text_encoding.h"
 #include "remote_log/layouts/local_tiered_layout.h"
 #include "remote_log/settings/plugin_properties.h"
@@ -233,15 +231,6 @@ Result<std::optional<StoreSettings>> parse_store_settings(const std::map<std::st
   security::Settings settings;
   for (const auto& [key, value] : properties) settings.set(key, value);
   return parse_store_settings(settings, variables);
-}
-
-bool is_secret_store_key(std::string_view key) {
-  // Words instead of names also cover misspelt keys, and those of back ends that are rejected.
-  constexpr std::string_view kWords[] = {"secret",    "password", "token",       "credential",       "access.key",
-                                         "accesskey", "username", "account.key", "connection.string"};
-  const std::string name = to_ascii_lower(key);
-  if (name.ends_with(".file") || name.ends_with(".class")) return false;
-  return std::ranges::any_of(kWords, [&](std::string_view word) { return name.contains(word); });
 }
 
 }  // namespace cordwood::remote_log

@@ -2,7 +2,8 @@
 //
 // There are two ways to name a store. Kafka's way sets remote.log.storage.system.enable and the class of a plugin. The
 // short way is a URL in cordwood.remote.storage. In both, the keys that start with "rsm.config." refine the store, or
-// those that start with the value of remote.log.storage.manager.impl.prefix.
+// those that start with the value of remote.log.storage.manager.impl.prefix. The values of all these keys count as
+// secret, because a misspelt key could hold a credential.
 #pragma once
 
 #include <map>
@@ -42,8 +43,5 @@ Result<std::optional<StoreSettings>> parse_store_settings(const security::Settin
 // The same for properties whose origins are not known.
 Result<std::optional<StoreSettings>> parse_store_settings(const std::map<std::string, std::string>& properties,
                                                           const AwsVariables& variables = {});
-
-// Whether the value of a key with the plugin's prefix must never be shown. The key may have any prefix, or none.
-bool is_secret_store_key(std::string_view key);
 
 }  // namespace cordwood::remote_log

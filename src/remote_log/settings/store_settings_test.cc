@@ -209,16 +209,6 @@ TEST(StoreSettings, UnusedKeysAreReportedWithoutTheirValues) {
   EXPECT_THAT(parse_store_settings(misspelt).error().what, HasSubstr("Is rsm.config.storage.rooot misspelt?"));
 }
 
-TEST(StoreSettings, KeysOfCredentialsAreSecret) {
-  for (const char* key : {"rsm.config.storage.aws.secret.access.key", "storage.aws.access.key.id",
-                          "my.storage.aws.session.token", "rsm.config.storage.gcs.credentials.json"}) {
-    EXPECT_TRUE(is_secret_store_key(key)) << key;
-  }
-  for (const char* key : {"rsm.config.key.prefix", "rsm.config.storage.aws.credentials.file", "rsm.config.dir"}) {
-    EXPECT_FALSE(is_secret_store_key(key)) << key;
-  }
-}
-
 TEST(OpenStore, KafkasTreeHoldsNothingButSegments) {
   TestStore test;
   const auto store = open_segment_store(parsed(local_tiered()), test.environment).value();
