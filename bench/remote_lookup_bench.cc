@@ -9,7 +9,7 @@ namespace {
 using namespace cordwood;
 
 constexpr std::int64_t kOffsetsPerSegment = 1000;
-constexpr std::int64_t kSegmentsPerEpoch = 1000;
+constexpr std::int64_t kEpochs = 20;
 
 // The record at offset N has the timestamp N. Only the last segment has aborted transactions, which is the worst case.
 remote_log::LogHistory fill_catalog(remote_log::PartitionCatalog& catalog, std::int64_t segments, Random& random) {
@@ -17,8 +17,8 @@ remote_log::LogHistory fill_catalog(remote_log::PartitionCatalog& catalog, std::
   for (std::int64_t i = 0; i < segments; ++i) {
     const Offset base{i * kOffsetsPerSegment};
     const Offset last = base + OffsetDelta{kOffsetsPerSegment - 1};
-    const LeaderEpoch epoch{static_cast<std::int32_t>(i / kSegmentsPerEpoch)};
-    if (i % kSegmentsPerEpoch == 0) epochs.push_back({epoch, base});
+    const LeaderEpoch epoch{static_cast<std::int32_t>(i * kEpochs / segments)};
+    if (epochs.empty() || epochs.back().epoch != epoch) epochs.push_back({epoch, base});
     const Uuid id{random.next(), random.next()};
     catalog.add({.partition = catalog.partition(),
                  .id = id,

@@ -13,7 +13,7 @@ import tiered
 import wire
 from cluster import CORDWOOD, KAFKA
 from overload import memory_used, stalled_reader
-from record_batch import CONTROL, Batch
+from record_batch import CONTROL, Batch, read_batches
 from tiered import MAX_TIMESTAMP, Topic
 
 MIB = 1 << 20
@@ -36,7 +36,7 @@ def remote_topic(broker, name="events", segments=3):
 
 
 def base_offsets(result):
-    return [Batch(each).base_offset for each in wire.batches(result["records"] or b"")]
+    return [offset for offset, _ in wire.batches(result["records"] or b"")]
 
 
 def test_read_committed_finds_aborts_in_the_same_a_later_and_a_local_segment(node):
@@ -110,6 +110,7 @@ def test_a_share_group_starts_at_a_time_in_the_remote_tier_and_skips_aborted_rec
     with topic.connect() as connection:
         configs = {share.OFFSET_RESET: "by_duration:PT30M", "share.isolation.level": "read_committed"}
         assert wire.alter_configs(connection, share.GROUP_RESOURCE, "workers", configs)[0] == 0
+        topic.wait_for(lambda: wire.find_coordinator(connection, "workers") == 0, "the group coordinator")
         heartbeat = {**member, "member_epoch": 0, "subscribed_topic_names": [topic.name]}
 
         def assignment():
@@ -128,7 +129,7 @@ def test_a_share_group_starts_at_a_time_in_the_remote_tier_and_skips_aborted_rec
             assert not wire.error_codes(response)
             for result in (each for entry in response["responses"] for each in entry["partitions"]):
                 ranges = [range(each["first_offset"], each["last_offset"] + 1) for each in result["acquired_records"]]
-                for batch in map(Batch, wire.batches(result["records"] or b"")):
+                for batch in read_batches(result["records"] or b""):
                     if not batch.attributes & CONTROL:
                         received.extend(each for each in batch.records() if any(each.offset in r for r in ranges))
             return len(received) >= len(expected)

@@ -301,12 +301,12 @@ class DelayedFetch final : public DelayedOperation {
     const std::shared_ptr<Partition>& partition = readings_[i].partition;
     const FetchPartition& asked = plan_.partitions[i];
     const bool is_follower = params_.reader.is_follower();
-    const PartitionChanges interest{.log_end = is_follower,
-                                    .high_watermark = !is_follower || asked.high_watermark != kNoFollowerHighWatermark};
+    PartitionChanges interest{.log_end = is_follower,
+                              .high_watermark = !is_follower || asked.high_watermark != kNoFollowerHighWatermark};
+    // New records mean nothing to a reader of the remote tier, but a new log start or role does.
+    if (readings_[i].is_remote) interest = {.low_watermark = true};
     const auto report = [this, i] { note_change(i); };
-    // New records mean nothing to a reader of the remote tier.
-    waiters_[i] = {partition, partition->add_waiter(readings_[i].is_remote ? PartitionChanges() : interest,
-                                                    BoundFunction::weak(weak_from_this(), report))};
+    waiters_[i] = {partition, partition->add_waiter(interest, BoundFunction::weak(weak_from_this(), report))};
     // The waiter does not report a change that came before it.
     if (check_fetch_role(*partition, params_.reader, asked) != ErrorCode::NONE ||
         watched(*partition->log()) != watched(readings_[i].result)) {

@@ -270,12 +270,20 @@ std::optional<FoundSegment> PartitionCatalog::find_max_timestamp(const LogHistor
 
 std::optional<Offset> PartitionCatalog::first_missing(const LogHistory& history, Offset from, Offset end) const {
   Offset reached = from;
-  state_->finished.walk([&](const TreeSummary& s) { return s.max_last_offset >= reached; },
-                        [&](const SegmentEntry& entry) {
-                          if (reached >= end || entry.base_offset() > reached) return false;
-                          reached = std::max(reached, shared_end_of(history, entry));
-                          return true;
-                        });
+  // A subtree of valid segments without a gap is passed in one step.
+  const auto needs_visit = [&](const TreeSummary& s) {
+    if (reached >= end) return false;
+    if (s.is_contiguous && s.min_base_offset <= reached && s.max_last_offset >= reached &&
+        lies_within_one_epoch(history, s)) {
+      reached = next(s.max_last_offset);
+    }
+    return s.max_last_offset >= reached;
+  };
+  state_->finished.walk(needs_visit, [&](const SegmentEntry& entry) {
+    if (reached >= end || entry.base_offset() > reached) return false;
+    reached = std::max(reached, shared_end_of(history, entry));
+    return true;
+  });
   if (reached >= end) return std::nullopt;
   return reached;
 }

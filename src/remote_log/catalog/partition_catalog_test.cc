@@ -168,6 +168,13 @@ TEST(PartitionCatalog, AgreesWithAScanAfterRandomChanges) {
     const RemoteSegment* with_txn = nullptr;
     const RemoteSegment* newest = nullptr;
     ByteCount valid;
+    Offset covered = from;
+    for (const RemoteSegment& each : all) {
+      if (each.base_offset <= covered) {
+        covered = std::max(covered, history.shared_end(each.epochs, each.base_offset, each.last_offset));
+      }
+    }
+    ASSERT_EQ(catalog.first_missing(history, from, {1200}), covered);
     for (const RemoteSegment& each : all) {
       if (history.is_valid(each)) valid += each.size;
       if (history.shared_end(each.epochs, each.base_offset, each.last_offset) <= std::max(from, each.base_offset))

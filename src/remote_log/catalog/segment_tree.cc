@@ -27,6 +27,9 @@ TreeNode* summarized(TreeNode* node) {
   summary = SegmentTree::Summary::of(node->entry);
   for (const TreeNode* child : {node->left, node->right}) {
     if (child == nullptr) continue;
+    summary.is_contiguous = summary.is_contiguous && child->summary.is_contiguous &&
+                            child->summary.min_base_offset <= next(summary.max_last_offset) &&
+                            summary.min_base_offset <= next(child->summary.max_last_offset);
     summary.min_base_offset = std::min(summary.min_base_offset, child->summary.min_base_offset);
     summary.max_last_offset = std::max(summary.max_last_offset, child->summary.max_last_offset);
     summary.max_timestamp = std::max(summary.max_timestamp, child->summary.max_timestamp);

@@ -20,6 +20,7 @@ class SegmentTree {
     LeaderEpoch min_epoch;  // -1 for a segment without epochs
     LeaderEpoch max_epoch;
     bool may_have_txn_index = false;
+    bool is_contiguous = true;  // if set, the segments leave out no offset between the two bounds
 
     static Summary of(const SegmentEntry& entry);
   };

@@ -55,7 +55,7 @@ RemoteFetch::Slot* RemoteFetch::find_or_start(const std::shared_ptr<Partition>& 
   const bool hangs = read->records() == nullptr && created_ - read->started() >= max_wait_;
   const ByteCount claimed = hangs ? ByteCount{0} : read_bytes;
   unclaimed_bytes_ -= claimed;
-  const PartitionWaiters::Id waiter = read->waiters().add({}, {}, wake_);
+  const PartitionWaiters::Id waiter = read->waiters().add(PartitionChanges::all(), {}, wake_);
   return &slots_.emplace(id, Slot{std::move(read), waiter, claimed}).first->second;
 }
 
