@@ -65,9 +65,10 @@
     <svg width={pixels} {height} role="group" aria-label={label}>
       <Patterns {id} />
       {#each ticks as tick (tick)}
+        {@const half = textWidth(offset(tick.toString()), 6.8) / 2}
         <path d="M{x(tick.toString())} {axisTop}V{height - 4}" stroke="var(--line)" />
         <text
-          x={Math.max(textWidth(offset(tick.toString()), 6.4) / 2, Math.min(x(tick.toString()), pixels - 20))}
+          x={Math.max(half, Math.min(x(tick.toString()), pixels - Math.max(20, half)))}
           y={axisTop + 18}
           text-anchor="middle"
           class="tick">{offset(tick.toString())}</text
