@@ -1,5 +1,7 @@
 #include "broker/tiering/log_views.h"
 
+#include <algorithm>
+
 #include "storage/log/partition_log.h"
 #include "storage/log/tiering/log_tiering.h"
 
@@ -14,12 +16,14 @@ remote_log::LogHistory history_of(const storage::PartitionLog& log) {
 // The log start is read last. Otherwise, epochs that it has just trimmed would seem to be lost.
 remote_log::RetainedLog retained_log_of(const storage::PartitionLog& log, TimestampMs now) {
   const storage::LogConfig config = log.config();
+  const Offset uploaded_end = next(log.tiering().highest_remote_offset().value_or(Offset{-1}));
   return {.history = history_of(log),
           .limits = remote_log::total_limits_of(config),
           .log_start = log.log_start_offset(),
           .local_only_size = log.tiering().local_only().bytes,
           .now = now,
-          .is_switched_off = config.is_tiering_switched_off()};
+          .is_switched_off = config.is_tiering_switched_off(),
+          .local_only_start = std::max(uploaded_end, log.tiering().local_start_offset())};
 }
 
 }  // namespace cordwood::broker::tiering

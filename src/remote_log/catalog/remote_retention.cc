@@ -13,6 +13,15 @@ TimestampMs newest_time_of(const RemoteSegment& segment) {
   return segment.max_timestamp >= TimestampMs{0} ? segment.max_timestamp : segment.event_time;
 }
 
+ByteCount total_size_of(const PartitionCatalog& catalog, const RetainedLog& log) {
+  ByteCount size = catalog.valid_size(log.history) + log.local_only_size;
+  catalog.visit_finished(log.local_only_start, [&](const RemoteSegment& segment) {
+    if (segment.base_offset >= log.local_only_start && log.history.is_valid(segment)) size -= segment.size;
+    return true;
+  });
+  return size;
+}
+
 // Judges the unfinished segments in any order, and the finished ones from the oldest on.
 class RemoteRetentionWalk {
  public:
@@ -21,7 +30,7 @@ class RemoteRetentionWalk {
     const std::vector<storage::EpochEntry>& epochs = log.history.epochs();
     is_outdated_ = epochs.empty() || catalog.newest_epoch() > epochs.back().epoch;
     if (log.limits.deletes && log.limits.retention_bytes >= ByteCount{0}) {
-      excess_ = catalog.valid_size(log.history) + log.local_only_size - log.limits.retention_bytes;
+      excess_ = total_size_of(catalog, log) - log.limits.retention_bytes;
     }
   }
 

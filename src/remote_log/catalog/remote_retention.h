@@ -53,6 +53,9 @@ struct RetainedLog {
   ByteCount local_only_size;  // of the local segments that start above the highest remote offset
   TimestampMs now;
   bool is_switched_off = false;  // the log start must have been raised to the local start
+  // Where those local segments begin. A copy from here on does not add to the size, because its records count already.
+  // Such copies are those that a restored broker has inherited, and those after a gap.
+  Offset local_only_start{INT64_MAX};
 };
 
 // The limits for RetainedLog.
