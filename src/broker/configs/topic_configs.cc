@@ -297,7 +297,8 @@ storage::LogConfig with_internal_topic_rules(storage::LogConfig log, std::string
   log.flush_messages = 1;
   if (log.retention_ms_source != storage::SettingSource::topic) log.retention_ms = DurationMs{-1};
   if (log.retention_bytes_source != storage::SettingSource::topic) log.retention_bytes = ByteCount{-1};
-  if (log.cleanup_policy_source != storage::SettingSource::topic) log.cleanup_compact = false;
+  // The records have no keys, so the cleaner would remove all of them.
+  log.cleanup_compact = false;
   return log;
 }
 

@@ -89,6 +89,11 @@ TEST_F(TieringSettings, TheMetadataTopicIsFlushedAndOutlivesTheBrokersRetention)
   EXPECT_EQ(log.retention_bytes, ByteCount{-1});
 }
 
+TEST_F(TieringSettings, TheMetadataTopicIsNeverCompacted) {
+  image_.configs[{ResourceType::topic, kRemoteLogMetadataTopic}] = {{"cleanup.policy", "compact"}};
+  EXPECT_FALSE(make_log_config(load({}).value(), image_, std::string(kRemoteLogMetadataTopic)).cleanup_compact);
+}
+
 TEST_F(TieringSettings, TheDefaultsOfABrokerMustFitTogether) {
   EXPECT_THAT(load({{"log.retention.ms", "5"}, {"log.local.retention.ms", "6"}}).error().what,
               HasSubstr("log.local.retention.ms: Value must not be more than log.retention.ms property value: 5"));

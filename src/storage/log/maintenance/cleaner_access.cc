@@ -19,6 +19,9 @@ Result<CleanableFacts> CleanerAccess::cleanable_facts(std::optional<Offset> chec
   facts.log_start = segments_.local_start();
   facts.log_end = segments_.end().offset;
   facts.last_stable = segments_.last_stable(segments_.high_watermark());
+  // A broker's default can make a tiered topic compacted. Its remote records still need the local ABORT markers and
+  // tombstones, which the cleaner would take for unused.
+  if (segments_.log_start() < facts.log_start) facts.last_stable = facts.log_start;
   const auto list = segments_.published();
   if (list->empty()) return Error{Errc::closed, fmt::format("{} is closed", context_.partition().to_string())};
   const Offset first_dirty = std::clamp(checkpoint.value_or(facts.log_start), facts.log_start, facts.log_end);
