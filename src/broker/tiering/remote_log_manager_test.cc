@@ -13,6 +13,7 @@
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/incremental_alter_configs.h"
 #include "remote_log/remote_log_testing.h"
+#include "remote_log/shared_store_mark.h"
 #include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::broker::tiering::remote_log_manager_test {
@@ -219,6 +220,58 @@ TEST_F(RemoteLogManagerTest, ANewLeaderDoesNotCountCopiedSegmentsTwice) {
   broker->restart();
   broker->run_remote_tasks();
   EXPECT_EQ(log().log_start_offset(), Offset{0});
+  EXPECT_EQ(stored_segments(), 4U);
+}
+
+TEST_F(RemoteLogManagerTest, ARestoredBrokerDoesNotCountInheritedCopiesTwice) {
+  start({{"local.retention.bytes", "-2"}});
+  close_segments(4);
+  broker->run_remote_tasks();
+  alter({{"retention.bytes", std::to_string(log().size().value)}});
+  ASSERT_TRUE(remote_log::SharedStoreMark::write(broker->files(), "/data", broker->clock().now()));
+  store.faults->set_unreachable(true);
+  broker->restart();
+  broker->run_remote_tasks();
+  ASSERT_EQ(log().tiering().highest_remote_offset(), std::nullopt);
+  EXPECT_EQ(log().log_start_offset(), Offset{0});
+}
+
+TEST_F(RemoteLogManagerTest, AnEmptiedPartitionDirectoryKeepsItsRemoteSegments) {
+  start({{"retention.ms", "5000"}});
+  close_segments(1);
+  broker->clock().advance({3'000});
+  close_segments(2);
+  broker->tier("events");
+  broker->clock().advance({3'000});
+  broker->run_remote_tasks();
+  ASSERT_EQ(log().log_start_offset(), Offset{2});
+  const io::Path directory = log().directory();
+  const std::vector<io::DirectoryEntry> files = broker->files().list(directory).value();
+  for (const io::DirectoryEntry& file : files) {
+    if (file.name != "partition.metadata") broker->files().remove_file(io::join(directory, file.name)).value();
+  }
+  broker->files().sync_directory(directory).value();
+  broker->crash();
+  broker->run_remote_tasks();
+  EXPECT_EQ(stored_segments(), 2U);
+  EXPECT_EQ(log().log_start_offset(), Offset{2});
+  EXPECT_EQ(log().log_end_offset(), Offset{6});
+  EXPECT_FALSE(log().tiering().lacks_remote_epochs());
+}
+
+TEST_F(RemoteLogManagerTest, ALostPartitionDirectoryDoesNotTakeOldCopiesForItsNewRecords) {
+  start();
+  close_segments(2);
+  broker->tier("events");
+  broker->files().remove_directory_tree(log().directory()).value();
+  broker->files().sync_directory("/data").value();
+  broker->crash();
+  store.faults->set_unreachable(true);
+  close_segments(2);
+  broker->tier("events");
+  EXPECT_EQ(log().tiering().local_start_offset(), Offset{0});
+  store.faults->heal();
+  broker->run_remote_tasks();
   EXPECT_EQ(stored_segments(), 4U);
 }
 

@@ -54,10 +54,9 @@ class LoadGuard {
   }
   std::optional<LeaderEpoch> complete_epoch() const { return complete_epoch_; }
 
-  // Call it before the next three. The first segments of a tiered log are no loss, also just after tiering has ended.
-  void note_config(const LogConfig& config) {
-    may_lack_head_ = config.remote_storage_enable || config.is_tiering_switched_off();
-  }
+  // Call it before the next three. The first segments of a tiered log are no loss. Once tiering has ended, that holds
+  // only as long as the directory has remote-epoch-checkpoint.
+  void note_config(const LogConfig& config) { may_lack_head_ = config.remote_storage_enable; }
 
   // Notes the lost ones as suspect, but does not stop the load.
   Result<void> check_clean_segments();

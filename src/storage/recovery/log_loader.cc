@@ -141,6 +141,11 @@ class Loader {
         TRY(guard_remote_producers(fs_, directory_, options_, first, inventory.logs.begin()->first));
       }
     }
+    if (may_be_tiered_ && options_.guard == nullptr) {
+      std::vector<Offset> bases;
+      for (const auto& [base, companions] : inventory.logs) bases.push_back(base);
+      TRY(rescue_remote_aborts(environment_, directory_, options_, bases, log.snapshots));
+    }
     TRY(open_segments(log, inventory));
     if (!clean()) {
       report_.unflushed_gap = may_lack_head ? std::nullopt : find_lost_first_segment(log);
@@ -427,7 +432,10 @@ class Loader {
   Offset base_of_empty_log(const LoadedLog& log) const {
     const Offset start = options_.log_start_checkpoint;
     if (!may_be_tiered_ || options_.guard != nullptr) return start;
-    return std::max(start, log.snapshots.latest().value_or(start));
+    if (const std::optional<Offset> snapshot = log.snapshots.latest()) return std::max(start, *snapshot);
+    // A new leader epoch at the log start would make remote retention delete the segments of all earlier epochs. That
+    // rule spares a log that starts at 0.
+    return start > Offset{0} ? std::max(start, options_.recovery_point_checkpoint) : start;
   }
 
   Result<void> find_log_end(LoadedLog& log) {

@@ -5,8 +5,12 @@
 #include <utility>
 #include <vector>
 
+#include "storage/directory_files.h"
 #include "storage/full_disk.h"
+#include "storage/index/txn_index_audit.h"
+#include "storage/producer/producer_state.h"
 #include "storage/recovery/remote_epoch_file.h"
+#include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
 namespace {
@@ -62,6 +66,36 @@ Result<void> find_tiered_start(const LogEnvironment& environment, const io::Path
   const std::vector<EpochEntry> remote =
       log.has_lost_remote_epochs ? std::vector<EpochEntry>() : epochs_before(log.epochs.entries(), first_base);
   TRY(found_room(write_remote_epoch_file(fs, directory, remote)));
+  return {};
+}
+
+Result<void> rescue_remote_aborts(const LogEnvironment& environment, const io::Path& directory,
+                                  const OpenOptions& options, std::span<const Offset> bases,
+                                  ProducerSnapshots& snapshots) {
+  io::FileSystem& fs = *environment.fs;
+  if (bases.empty() || options.log_start_checkpoint >= bases.front()) return {};
+  const Offset first_base = bases.front();
+  if (TRY(read_sound_snapshot(fs, directory, first_base))) return {};
+  ProducerState state(options.producer.expiration_ms);
+  state.set_map_end_offset(first_base);
+  const TimestampMs now = environment.clock->now();
+  for (const Offset base : bases) {
+    const TxnIndexContent index =
+        TRY(read_txn_index(fs, io::join(directory, segment_file_name(base, kTxnIndexSuffix))));
+    for (const AbortedEntry& entry : index.entries) {
+      if (entry.first_offset >= first_base || entry.last_offset < first_base) continue;
+      // The replay of the ABORT marker raises the epoch.
+      state.restore({.producer_id = entry.producer_id,
+                     .epoch = 0,
+                     .last_timestamp = now,
+                     .current_txn_first_offset = entry.first_offset},
+                    now);
+    }
+  }
+  if (state.producers().empty()) return {};
+  const io::Path path = snapshots.path_of(first_base);
+  environment.logger->warn("{} is missing or corrupt; rebuilding its aborted transactions from the indexes", path);
+  if (TRY(found_room(write_producer_snapshot(fs, path, state, io::Fsync::yes)))) snapshots.add(first_base);
   return {};
 }
 

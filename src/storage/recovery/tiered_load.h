@@ -4,6 +4,8 @@
 // behind, and the offsets in between could not be read. Epochs that were rebuilt from the local batches never raise it.
 #pragma once
 
+#include <span>
+
 #include "base/result.h"
 #include "storage/recovery/log_loader.h"
 
@@ -15,5 +17,12 @@ enum class EpochSource { file, batches };
 // from remote-epoch-checkpoint, and updates that file. Errors: io.
 Result<void> find_tiered_start(const LogEnvironment& environment, const io::Path& directory, const OpenOptions& options,
                                EpochSource source, LoadedLog& log);
+
+// If the producer snapshot at the first segment is lost, writes one with the transactions that began in remote storage
+// and that a local .txnindex lists as aborted. A recovery would otherwise rebuild the indexes without them. Call it
+// before any segment is recovered. `bases` are the base offsets of all segments, ascending. Errors: io.
+Result<void> rescue_remote_aborts(const LogEnvironment& environment, const io::Path& directory,
+                                  const OpenOptions& options, std::span<const Offset> bases,
+                                  ProducerSnapshots& snapshots);
 
 }  // namespace cordwood::storage

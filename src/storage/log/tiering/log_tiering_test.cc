@@ -10,6 +10,7 @@
 #include "io/faulty_file_system.h"
 #include "storage/check/partition_check.h"
 #include "storage/check/salvage.h"
+#include "storage/cleaner/cleanable.h"
 #include "storage/directory_files.h"
 #include "storage/health/load_guard.h"
 #include "storage/log/maintenance/log_copy.h"
@@ -323,6 +324,44 @@ TEST_F(TieredLog, TheMissingHeadIsNoFaultOfAReplica) {
   reopen(StopKind::unclean);
   EXPECT_TRUE(guard.health().is_intact()) << guard.health().cause;
   expect_intact();
+}
+
+TEST_F(TieredLog, AfterTieringHasEndedTheMissingHeadIsAFaultAgain) {
+  tier();
+  log_->roll().value();
+  options_.config.remote_storage_enable = false;
+  options_.config.remote_log_delete_on_disable = true;
+  LoadGuard guard(*world_.fs, kDirectory, {.leader_epoch = {2}}, false, {});
+  options_.guard = &guard;
+  reopen(StopKind::unclean);
+  EXPECT_TRUE(guard.health().is_intact()) << guard.health().cause;
+  close();
+  remove(path(4, kLogSuffix));
+  LoadGuard next_guard(*world_.fs, kDirectory, {.leader_epoch = {2}}, false, {});
+  next_guard.note_config(options_.config);
+  EXPECT_FALSE(next_guard.check_files(world_.fs->list(kDirectory).value(), Offset{0}, Offset{4}));
+  EXPECT_THAT(next_guard.health().suspect_offsets, ElementsAre(Offset{4}));
+}
+
+TEST_F(TieredLog, ARecoveryWithoutTheSnapshotAtTheLocalStartStillHidesRemoteRecords) {
+  tier();
+  remove(path(4, kSnapshotSuffix));
+  reopen(StopKind::unclean);
+  EXPECT_EQ(tiering().aborted_transactions({2}, {4}).value().aborted, (Aborts{{kTransactional, {2}}}));
+  log_->set_high_watermark(log_->log_end_offset());
+  EXPECT_EQ(log_->last_stable_offset(), Offset{6});
+}
+
+TEST_F(TieredLog, TheCleanerLeavesTheMarkersOfRemoteRecords) {
+  tier();
+  log_->roll().value();
+  options_.config.remote_storage_enable = false;
+  options_.config.cleanup_compact = true;
+  log_->update_config(options_.config);
+  const auto is_due = [&] { return judge(log_->cleanable_facts({}).value(), options_.config, {}).is_due(); };
+  EXPECT_FALSE(is_due());
+  log_->advance_log_start({4}).value();
+  EXPECT_TRUE(is_due());
 }
 
 TEST_F(TieredLog, WithoutAnySegmentTheLogContinuesAfterItsRemoteRecords) {
