@@ -240,6 +240,13 @@ std::string RemoteMonitor::describe_segments() const {
       listed.emplace(segment.base_offset.value, segment.last_offset.value, static_cast<int>(segment.state));
     }
     text += fmt::format("remote segments of {}, as (base, last, state): {}\n", partition.to_string(), listed);
+    for (const NodeId node : world_.cluster.brokers()) {
+      const std::shared_ptr<Partition> replica = world_.replica(node, partition);
+      if (replica == nullptr) continue;
+      text += fmt::format("  epochs on broker{}:", node);
+      for (const auto& [epoch, start] : replica->log()->epochs()) text += fmt::format(" {}@{}", epoch, start);
+      text += '\n';
+    }
   }
   return text;
 }
