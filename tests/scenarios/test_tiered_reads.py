@@ -72,6 +72,23 @@ def test_a_missing_or_corrupt_object_is_an_error_until_it_is_restored(node, tmp_
     assert node.output().count("a remote read failed") == 1
 
 
+def test_the_console_consumer_reports_a_missing_and_a_corrupt_object(node, tmp_path, cordwood):
+    remote_topic(node)
+    path = tiered.stored_files(tmp_path / "archive", "events", ".log")[0]
+    original = path.read_bytes()
+    path.unlink()
+    words = ["console-consumer", "--bootstrap-server", node.address(), "--topic", "events", "--partition", "0"]
+    words += ["--offset", "0"]
+    warning = "Unknown server error while fetching offset 0 for topic-partition events-0"
+    harness.wait_until(lambda: warning in cordwood(*words, "--timeout-ms", "300", check=False).stderr, "the warning")
+
+    in_second_batch = Batch(original).size + 100
+    path.write_bytes(original[:in_second_batch] + b"?" + original[in_second_batch + 1 :])
+    done = cordwood(*words, check=False)
+    assert len(done.stdout.splitlines()) == 5
+    assert "Encountered corrupt message when fetching offset 5 for topic-partition events-0" in done.stderr
+
+
 def test_a_lookup_by_time_goes_on_after_a_segment_that_matches_only_below_the_log_start(node):
     topic = Topic(node).create()
     late = topic.next_timestamp + 100_000

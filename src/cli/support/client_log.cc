@@ -56,6 +56,12 @@ void ConsumerLog::read_denied(const TopicPartition& partition) {
   log_line(session_, Level::warn, fmt::format("[{}] Not authorized to read from partition {}.", who(), partition.to_string()));
 }
 
+void ConsumerLog::fetch_failed(const TopicPartition& partition, Offset offset) {
+  log_line(session_, Level::warn,
+           fmt::format("[{}] Unknown server error while fetching offset {} for topic-partition {}", who(), offset,
+                       partition.to_string()));
+}
+
 void ConsumerLog::commit_denied(const client::Failure& failure) {
   log_line(session_, Level::error, fmt::format("[{}] Offset commit failed: {}", who(), failure.message));
   session_.err.flush();

@@ -53,6 +53,7 @@ class ConsumerLog : public LoggingConnections<client::ConsumerListener> {
   void metadata_mistakes(std::int32_t correlation_id, const std::vector<client::TopicMistake>& mistakes) override;
   void member_failed(const client::MemberIdentity& member, const client::Failure& failure) override;
   void read_denied(const TopicPartition& partition) override;
+  void fetch_failed(const TopicPartition& partition, Offset offset) override;
   void commit_denied(const client::Failure& failure) override;
   void poll_interval_exceeded() override;
   void position_reset(const TopicPartition&, Offset) override {}

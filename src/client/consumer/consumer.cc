@@ -609,7 +609,15 @@ Outcome<Nothing> Consumer::take(const TopicPartition& partition, const protocol:
       listener_.read_denied(partition);
       return topic_denied(partition.topic);
     default:
-      if (!protocol::is_retriable(answer.error_code) && answer.error_code != ErrorCode::UNKNOWN_SERVER_ERROR) {
+      // As in Java's consumer, this error is not retried. The records before it are delivered first.
+      if (answer.error_code == ErrorCode::CORRUPT_MESSAGE && state.fetched.empty()) {
+        return Failure{answer.error_code,
+                       fmt::format("Encountered corrupt message when fetching offset {} for topic-partition {}",
+                                   state.fetch_position, partition.to_string())};
+      }
+      if (answer.error_code == ErrorCode::UNKNOWN_SERVER_ERROR) {
+        listener_.fetch_failed(partition, state.fetch_position);
+      } else if (!protocol::is_retriable(answer.error_code)) {
         return failure_of(answer.error_code);
       }
       state.not_before = clock_.monotonic() + to_ns(options_.retry_backoff);

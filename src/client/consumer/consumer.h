@@ -64,6 +64,8 @@ class ConsumerListener : public MembershipListener {
   virtual void partitions_assigned(const std::vector<TopicPartition>& partitions) = 0;
   virtual void partitions_revoked(const std::vector<TopicPartition>& partitions) = 0;
   virtual void read_denied(const TopicPartition& /*partition*/) {}
+  // A fetch got UNKNOWN_SERVER_ERROR, as when a remote segment cannot be read. It is repeated.
+  virtual void fetch_failed(const TopicPartition& /*partition*/, Offset /*offset*/) {}
   // The client is not authorized to commit its positions, so the next member will read the same records again.
   virtual void commit_denied(const Failure& /*failure*/) {}
   // Consumer::stay_in_group() has stopped the heartbeats. Called on its thread, at most once per poll.
