@@ -178,6 +178,27 @@ def test_a_vanished_archive_is_not_recreated_and_costs_no_record(tmp_path):
     topic.assert_complete()
 
 
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_nothing_is_uploaded_to_a_store_that_lacks_the_earlier_segments(tmp_path, is_lost):
+    with tiered.single_node(tmp_path).start() as broker:
+        topic = tiered.Topic(broker).create()
+        topic.fill(1)
+        topic.wait_until_remote_only()
+        local_start = topic.offset(tiered.EARLIEST_LOCAL)
+    other = tmp_path / "other"
+    with tiered.single_node(tmp_path, store=tiered.directory_store(other)).start() as topic.broker:
+        topic.fill(1)
+        topic.wait_for(lambda: "it may be the wrong store" in topic.broker.output(), "a warning about the store")
+        assert not tiered.stored_files(other)
+        if is_lost:
+            topic.delete_records(local_start)
+            topic.wait_until_remote_only()
+    store = tiered.directory_store(other) if is_lost else None
+    with tiered.single_node(tmp_path, store=store).start() as topic.broker:
+        topic.wait_until_remote_only()
+        topic.assert_complete()
+
+
 def test_an_archive_cannot_pass_for_a_partition(start_broker, tmp_path):
     archive = tmp_path / "data/archive-1"
     with pytest.raises(harness.TestFailure, match="would look like a partition"):

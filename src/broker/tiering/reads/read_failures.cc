@@ -7,8 +7,9 @@ constexpr DurationMs kReadFailureLogInterval{60'000};
 
 const char* read_failure_advice(Errc code) {
   switch (code) {
-    case Errc::corrupt:
     case Errc::not_found:
+      return "Check that this is the right store. If so, restore the object, or skip its records with DeleteRecords.";
+    case Errc::corrupt:
       return "Restore the object, or skip its records with DeleteRecords.";
     case Errc::out_of_range:
       return "If this lasts, restore __remote_log_metadata, or skip the records with DeleteRecords.";

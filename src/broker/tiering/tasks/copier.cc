@@ -7,6 +7,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/tiering/log_views.h"
 #include "broker/tiering/tasks/segment_removal.h"
 #include "storage/health/log_integrity.h"
 
@@ -107,7 +108,8 @@ void Copier::prepare(const DueSegment& due, const StorePool::Slot& slot) {
   const DurationMs pause = context().quota.try_charge(due.candidate.size, context().env.clock.monotonic());
   if (pause > DurationMs{0}) return finish_and_resume_after(std::min(pause, kMaxQuotaPause));
   context().metrics.copy_requests.add(0);
-  const auto close = [this, due] {
+  const auto close = [this, due, is_known = last_copied_.has_value()]() -> Result<storage::ClosedSegment> {
+    if (!is_known) TRY(require_earlier_copies());
     Result<storage::ClosedSegment> source = replica_->log().tiering().closed_segment(due.candidate, stop_token());
     if (!source) report_source_failure(due, source.error());
     return source;
@@ -118,6 +120,33 @@ void Copier::prepare(const DueSegment& due, const StorePool::Slot& slot) {
                           if (due.candidate.next_offset <= replica_->log().tiering().local_start_offset()) return run();
                           fail(source.error());
                         }));
+}
+
+// Uploads to a mistyped URL or to an empty mount point would split the log between two stores.
+Result<void> Copier::require_earlier_copies() const {
+  const Offset log_start = replica_->log().log_start_offset();
+  const Offset local_start = replica_->log().tiering().local_start_offset();
+  // The original of a restored broker may have deleted every object.
+  if (log_start >= local_start || context().shared_store.is_set()) return {};
+  const remote_log::LogHistory history = history_of(replica_->log());
+  std::vector<RemoteSegment> ends;
+  context().catalog.query(replica_->id(), [&](const remote_log::PartitionCatalog& segments) {
+    for (const Offset offset : {local_start - OffsetDelta{1}, log_start}) {
+      if (auto found = segments.find(history, offset)) ends.push_back(std::move(found->segment));
+    }
+  });
+  const auto is_absent = [this](const RemoteSegment& segment) {
+    const auto stored = context().store.open(segment, stop_token());
+    if (!stored) return stored.error().code == Errc::not_found;
+    const auto epochs = (*stored)->read_companion(remote_log::Companion::leader_epochs, stop_token());
+    return !epochs && epochs.error().code == Errc::not_found;
+  };
+  if (ends.empty() || !std::ranges::all_of(ends, is_absent)) return {};
+  return Error{Errc::not_found,
+               fmt::format("it lacks the earlier segments of this partition, so it may be the wrong store. Check its "
+                           "URL and that its volume is mounted. If the objects are lost for good, delete the records "
+                           "before offset {} with `cordwood delete-records`",
+                           local_start)};
 }
 
 void Copier::announce(Attempt attempt) {

@@ -2,7 +2,8 @@
 //
 // An attempt has these steps, and a round repeats them while segments are due:
 //   1. Update the log's highest remote offset from the catalog, and take the first segment above it.
-//   2. Wait for a slot and for the quota, and verify the segment.
+//   2. Wait for a slot and for the quota, and verify the segment. Before the first copy, check that the store has the
+//      partition's earlier segments.
 //   3. Write COPY_SEGMENT_STARTED.
 //   4. Upload. After a failure, delete the attempt.
 //   5. Write COPY_SEGMENT_FINISHED. A write that failed may have happened, so it is repeated, and the attempt stays.
@@ -47,6 +48,7 @@ class Copier final : public PeriodicTask {
   Result<std::optional<DueSegment>> find_due() const;
   void on_due(const Result<std::optional<DueSegment>>& due);
   void prepare(const DueSegment& due, const StorePool::Slot& slot);
+  Result<void> require_earlier_copies() const;
   void announce(Attempt attempt);
   Result<std::optional<ByteVector>> upload(const Attempt& attempt) const;
   void on_uploaded(const Attempt& attempt, const Result<std::optional<ByteVector>>& custom_metadata);
