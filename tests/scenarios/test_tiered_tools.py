@@ -157,6 +157,17 @@ def test_find_reports_a_bad_object_and_goes_on(node, cordwood, damage):
     assert [each["offset"] for each in lines(done)] == kept
 
 
+def test_find_takes_the_catalog_from_beside_a_partition_directory(node, cordwood):
+    assert find_offsets(cordwood, node.partition, *node.store) == node.offsets()
+
+
+def test_a_record_that_a_client_wrote_to_the_catalog_is_skipped(node, cordwood):
+    with node.start() as broker:
+        for partition in range(tiered.METADATA_PARTITIONS):
+            tiered.Topic(broker, tiered.METADATA_TOPIC, partition).append(1)
+    assert find_offsets(cordwood, node.data, "events", *node.store) == node.offsets()
+
+
 def test_find_decodes_the_catalog(node, cordwood):
     done = cordwood("find", node.data, tiered.METADATA_TOPIC, "--field", "state=COPY_SEGMENT_FINISHED", "--count")
     assert int(done.stdout) == len(node.remote_logs())
@@ -328,6 +339,16 @@ def test_repair_copies_records_back_from_the_store(node, cordwood, fingerprint, 
     assert find_offsets(cordwood, node.data, "events", "--committed", *node.store) == node.offsets(committed=True)
 
 
+def test_repair_of_a_log_without_segments_loses_only_what_was_not_uploaded(node, cordwood):
+    end = uploaded_end(node)
+    for path in node.partition.glob("0*"):
+        path.unlink()
+    done = cordwood("repair", node.data, *node.store, check=False)
+    assert f"offsets {end} to " in done.stdout and "offsets 0 to " not in done.stdout
+    cordwood("verify", node.data, *node.store)
+    assert find_offsets(cordwood, node.data, "events", *node.store) == [each for each in node.offsets() if each < end]
+
+
 def test_adoption_keeps_the_remote_records(node):
     shutil.rmtree(node.data / "__cluster_metadata-0")
     node.assert_serves_everything()
@@ -458,6 +479,25 @@ def test_import_rejects_a_gap_unless_it_is_accepted(node, cordwood, empty, damag
     assert_serves_uploads(
         node, empty, end, lines(done)[0]["aborted_transactions"], range(*map(base_of, (bad, following)))
     )
+
+
+@pytest.mark.parametrize("keeps_index", [True, False])
+def test_import_notices_an_object_under_the_name_of_an_earlier_one(node, cordwood, empty, keeps_index):
+    victim, following = node.remote_logs()[2:4]
+    shutil.copy(following, victim)
+    if not keeps_index:
+        victim.with_suffix(".index").write_bytes(b"")
+    done = cordwood("import", empty, "events", *node.store, check=False)
+    assert done.returncode == 1 and f"holds offsets {base_of(victim)} to {base_of(following) - 1}" in done.stderr
+
+
+def test_import_needs_no_index(node, cordwood, empty):
+    end, logs = uploaded_end(node), node.remote_logs()
+    logs[1].with_suffix(".index").write_bytes(b"not an offset index, but text...")
+    for suffix in (".index", ".timeindex", ".snapshot"):
+        logs[-1].with_suffix(suffix).unlink()
+    done = cordwood("import", empty, "events", "--json", *node.store)
+    assert_serves_uploads(node, empty, end, lines(done)[0]["aborted_transactions"])
 
 
 def test_import_copes_with_duplicates_and_with_what_a_crash_leaves(node, cordwood, empty):

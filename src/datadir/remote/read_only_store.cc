@@ -94,6 +94,7 @@ Result<void> ReadOnlyStore::walk(const RemoteRange& range, const VisitBatch& vis
                      batches.segment_base, visit_entry));
     TRY(std::move(visited));
     query.from = batches.next_offset;
+    query.resume_at = batches.range.position + batches.range.size;
   }
   return {};
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -26,9 +27,20 @@ bool is_unfinished_write(const LogDirOnDisk& log_dir, const Piece& piece, const 
   return is_at_end && !log_dir.clean && reached >= piece.partition->recovery_point;
 }
 
+bool has_catalog_partition(const DataDirectory& data) {
+  return std::ranges::any_of(data.partitions, [](const PartitionOnDisk& partition) {
+    return partition.partition.topic == remote_log::kMetadataTopic;
+  });
+}
+
 }  // namespace
 
 StoredCatalog StoredCatalog::read(io::FileSystem& fs, const DataDirectory& data) {
+  // The user may have named only a partition directory, whose catalog lies beside it.
+  if (!data.has_metadata && !has_catalog_partition(data)) {
+    const Result<DataDirectory> whole = open_data_directories(fs, data.paths());
+    if (whole && has_catalog_partition(*whole)) return read(fs, *whole);
+  }
   StoredCatalog stored;
   stored.image_ = data.image;
   const auto topic = data.image->topic(std::string(remote_log::kMetadataTopic));
@@ -60,10 +72,8 @@ Result<void> StoredCatalog::replay(io::FileSystem& fs, const DataDirectory& data
   std::optional<std::string> fault;
   const auto apply = [&](const record::RecordView& record) {
     const auto decoded = remote_log::decode_record(record.value.value_or(BytesView()));
-    if (!decoded) {
-      fault = fmt::format("the record at offset {}: {}", record.offset, decoded.error().message());
-      return record::Walk::stop;
-    }
+    // A client has written it, and the broker skips it too.
+    if (!decoded) return record::Walk::go_on;
     catalog_.apply(*decoded);
     if (const auto* segment = std::get_if<remote_log::RemoteSegment>(&*decoded)) {
       seen_in_.emplace(segment->partition, source.partition.partition);

@@ -5,12 +5,15 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
+#include <stop_token>
 #include <utility>
 
 #include "base/parallel.h"
 #include "datadir/remote/remote_range.h"
-#include "storage/index/offset_index.h"
+#include "storage/index/index_check.h"
+#include "storage/index/index_search.h"
 #include "storage/segment/batch_scan.h"
 
 namespace cordwood::offline {
@@ -21,28 +24,81 @@ using remote_log::RemoteSegment;
 
 constexpr int kDescribingThreads = 16;
 
-// Without a catalog, the batches after the last index entry show where the segment ends.
-Result<Offset> last_offset_of(const ReadOnlyStore& store, const RemoteSegment& segment, BytesView offset_index) {
-  constexpr auto kEntrySize = static_cast<std::size_t>(storage::OffsetIndex::kEntrySize);
-  const FilePosition end{segment.size.value};
-  const std::size_t entries = offset_index.size() / kEntrySize;
-  const FilePosition from{entries == 0 ? 0 : load_be<std::int32_t>(offset_index, (entries * kEntrySize) - 4)};
-  if (from < FilePosition{0} || from >= end) return Error{Errc::corrupt, "the log is shorter than its index says"};
+constexpr auto kListedOffsetEntrySize = static_cast<std::size_t>(storage::OffsetIndex::kEntrySize);
+constexpr auto kListedTimeEntrySize = static_cast<std::size_t>(storage::TimeIndex::kEntrySize);
 
+bool is_lost_object(const Error& error) {
+  return error.code == Errc::corrupt || error.code == Errc::not_found;
+}
+
+// The download rebuilds the indexes, so a lost one counts as empty.
+Result<ByteVector> read_optional_index(const remote_log::StoredSegment& stored, Companion which,
+                                       const std::stop_token& stop) {
+  const Result<std::optional<ByteVector>> index = stored.read_companion(which, stop);
+  if (!index && !is_lost_object(index.error())) return index.error();
+  return index ? index->value_or(ByteVector()) : ByteVector();
+}
+
+// Absent if the index is empty, or if its entries do not ascend.
+std::optional<storage::IndexEntry> last_index_entry(BytesView index, Offset base_offset) {
+  std::optional<storage::IndexEntry> last;
+  for (std::size_t at = 0; at + kListedOffsetEntrySize <= index.size(); at += kListedOffsetEntrySize) {
+    const storage::IndexEntry entry{storage::offset_of_entry(base_offset, load_be<std::int32_t>(index, at)),
+                                    {load_be<std::int32_t>(index, at + 4)}};
+    if (entry.offset < base_offset || entry.position < FilePosition{0}) return std::nullopt;
+    if (last && (entry.offset <= last->offset || entry.position <= last->position)) return std::nullopt;
+    last = entry;
+  }
+  return last;
+}
+
+struct ScannedBatches {
+  storage::BatchInfo first;
+  Offset last_offset;
+};
+
+Result<ScannedBatches> scan_to_end(const ReadOnlyStore& store, const RemoteSegment& segment, FilePosition from) {
+  const FilePosition end{segment.size.value};
   const auto log = store.reader().open_log(segment, remote_log::ReadPattern::random, store.stop());
   storage::BatchScan scan(*log, from, end);
-  std::optional<Offset> last;
-  while (const std::optional<storage::BatchInfo> batch = TRY(scan.next())) last = batch->last_offset;
-  if (scan.position() != end) return Error{Errc::corrupt, "its last batch is incomplete"};
-  if (last < segment.base_offset || (*last - segment.base_offset).value > INT32_MAX) {
+  std::optional<ScannedBatches> scanned;
+  while (const std::optional<storage::BatchInfo> batch = TRY(scan.next())) {
+    scanned = ScannedBatches{scanned ? scanned->first : *batch, batch->last_offset};
+  }
+  if (!scanned || scan.position() != end) return Error{Errc::corrupt, "its last batch is incomplete"};
+  if (scanned->last_offset < segment.base_offset || (scanned->last_offset - segment.base_offset).value > INT32_MAX) {
     return Error{Errc::corrupt, "the offset of its last batch does not fit its name"};
   }
-  return *last;
+  return *scanned;
+}
+
+// Without a catalog, the batches show where the segment ends, and its indexes show that they are the right ones.
+Result<Offset> last_offset_of(const ReadOnlyStore& store, const RemoteSegment& segment,
+                              const remote_log::StoredSegment& stored) {
+  const Offset base = segment.base_offset;
+  const ByteVector offsets = TRY(read_optional_index(stored, Companion::offset_index, store.stop()));
+  if (const std::optional<storage::IndexEntry> entry = last_index_entry(offsets, base)) {
+    if (entry->position.value >= segment.size.value) {
+      return Error{Errc::corrupt, "the log is shorter than its index says"};
+    }
+    const Result<ScannedBatches> tail = scan_to_end(store, segment, entry->position);
+    if (!tail && tail.error().code != Errc::corrupt) return tail.error();
+    if (tail && storage::fits(*entry, tail->first, base)) return tail->last_offset;
+  }
+  const ScannedBatches all = TRY(scan_to_end(store, segment, FilePosition{0}));
+  if (all.first.base_offset == base) return all.last_offset;
+  // Compaction may have removed the first batches. Otherwise the object belongs to another segment.
+  const ByteVector times = TRY(read_optional_index(stored, Companion::time_index, store.stop()));
+  if (times.size() >= kListedTimeEntrySize && all.first.base_offset > base) {
+    const Offset newest = storage::offset_of_entry(base, load_be<std::int32_t>(times, times.size() - 4));
+    if (newest >= all.first.base_offset && newest <= all.last_offset) return all.last_offset;
+  }
+  return Error{Errc::corrupt, fmt::format("its first batch has offset {}, which fits neither its name nor its indexes",
+                                          all.first.base_offset)};
 }
 
 Result<DescribedUpload> describe_upload(const ReadOnlyStore& store, const remote_log::ListedSegment& listed) {
   const auto stored = TRY(store.segments().open_listed(listed, store.stop()));
-  const auto offset_index = TRY(stored->read_companion(Companion::offset_index, store.stop()));
   const auto checkpoint = TRY(stored->read_companion(Companion::leader_epochs, store.stop()));
   // The download rebuilds the transaction index from the batches.
   DescribedUpload upload{.segment = {.partition = listed.partition,
@@ -52,7 +108,7 @@ Result<DescribedUpload> describe_upload(const ReadOnlyStore& store, const remote
                                      .size = stored->size(),
                                      .txn_index_empty = true}};
   RemoteSegment& segment = upload.segment;
-  const Result<Offset> last_offset = last_offset_of(store, segment, offset_index.value_or(ByteVector()));
+  const Result<Offset> last_offset = last_offset_of(store, segment, *stored);
   store.reader().forget(segment);
   segment.last_offset = TRY(Result<Offset>(last_offset));
 
@@ -95,19 +151,18 @@ void add_gaps(ListedLog& log) {
 Result<Uploads> describe_uploads(const ReadOnlyStore& store, std::span<const remote_log::ListedSegment> listed) {
   std::vector<std::optional<Result<DescribedUpload>>> described(listed.size());
   const auto describe = [&](std::size_t i) -> Result<void> {
-    if (!listed[i].missing_keys.empty()) return {};
     const Result<DescribedUpload>& upload = described[i].emplace(describe_upload(store, listed[i]));
-    if (upload || upload.error().code == Errc::corrupt || upload.error().code == Errc::not_found) return {};
+    if (upload || is_lost_object(upload.error())) return {};
     return upload.error();
   };
   TRY(try_parallel_for(listed.size(), kDescribingThreads, describe));
   Uploads uploads;
   for (std::size_t i = 0; i < listed.size(); ++i) {
-    if (!described[i]) {
+    if (*described[i]) {
+      uploads.complete.push_back(**std::move(described[i]));
+    } else if (!listed[i].missing_keys.empty()) {
       uploads.incomplete.push_back(
           {listed[i].base_offset, fmt::format("the store lacks {}", fmt::join(listed[i].missing_keys, ", "))});
-    } else if (*described[i]) {
-      uploads.complete.push_back(**std::move(described[i]));
     } else {
       uploads.corrupt.push_back({listed[i].base_offset, described[i]->error().message()});
     }

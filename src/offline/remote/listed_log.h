@@ -16,7 +16,7 @@
 
 namespace cordwood::offline {
 
-// A complete upload.
+// An upload that has its log and its leader epochs.
 struct DescribedUpload {
   remote_log::RemoteSegment segment;  // its last offset is that of its last batch
   std::vector<storage::EpochEntry> log_epochs;

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <ranges>
 #include <string>
 #include <utility>
@@ -32,6 +34,14 @@ std::vector<Replacement> plan_replacements(const storage::PartitionCheck& check,
                                            const remote_log::PartitionCatalog& catalog) {
   const remote_log::LogHistory history = log.history();
   std::vector<Replacement> replacements;
+  if (check.checked.empty()) {
+    // The newest copy is enough to show where the log had got to. The older ones stay remote.
+    const std::optional<Offset> highest = catalog.highest_offset(history, log.log_start);
+    const auto newest = highest >= log.log_start ? catalog.find(history, *highest) : std::nullopt;
+    if (!newest) return {};
+    const Offset base = newest->segment.base_offset;
+    return {{.base_offset = base, .next_base = {INT64_MAX}, .ranges = {{base, newest->end_offset, newest->segment}}}};
+  }
   for (std::size_t i = 0; i < check.checked.size(); ++i) {
     const storage::CheckedSegment& segment = check.checked[i];
     Replacement replacement{.base_offset = segment.is_whole ? segment.end_offset : segment.base,
@@ -67,9 +77,8 @@ class RemoteRepairer {
   }
 
   // The batches that this snapshot describes are only remote, so nothing local can rebuild it.
-  Result<void> restore_first_snapshot(const remote_log::PartitionCatalog& catalog) {
-    const Offset local_start = job_.log.local_start;
-    if (!job_.log.has_remote_only_records()) return {};
+  Result<void> restore_first_snapshot(const remote_log::PartitionCatalog& catalog, Offset local_start) {
+    if (local_start <= job_.log.log_start) return {};
     if (TRY(storage::read_sound_snapshot(fs_, plan_.directory, local_start))) return {};
     const auto found = catalog.find(job_.log.history(), local_start - OffsetDelta{1});
     if (!found || next(found->segment.last_offset) != local_start || found->end_offset != local_start) return {};
@@ -189,7 +198,9 @@ Result<bool> repair_from_remote(const RemoteRepairJob& job, PartitionRepair& pla
     return {};
   };
   for (const Replacement& replacement : replacements) TRY(tolerate(repairer.replace(replacement)));
-  TRY(tolerate(repairer.restore_first_snapshot(**catalog)));
+  const bool is_refilled = plan.check.checked.empty() && repairer.has_changed();
+  const Offset local_start = is_refilled ? replacements.front().base_offset : job.log.local_start;
+  TRY(tolerate(repairer.restore_first_snapshot(**catalog, local_start)));
   if (!repairer.has_changed()) return false;
   plan = TRY(plan_repair(fs, plan.directory, plan.partition, job.context));
   return true;

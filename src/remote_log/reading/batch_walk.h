@@ -28,6 +28,11 @@ class BatchWalk {
 
   // Goes to the first batch that ends at or after `target`, or to the end. Call it once, before anything else.
   Result<void> seek(Offset target);
+  // Instead of seek(), continues where an earlier walk has ended.
+  void resume(FilePosition position, Offset next_offset) {
+    position_ = position;
+    next_offset_ = next_offset;
+  }
   // The last entry of the time index at or before `target`.
   Result<std::optional<storage::TimeEntry>> time_floor(TimestampMs target) const;
 

@@ -49,6 +49,8 @@ struct BatchQuery {
   ByteCount max_bytes{1 * MiB};
   ReadPattern pattern = ReadPattern::random;
   storage::LookupTrace* trace = nullptr;  // may be null
+  // Where the previous read of the same segment ended, if `from` is its `next_offset`. The index is then not needed.
+  std::optional<FilePosition> resume_at;
 };
 
 // Consecutive batches of one segment, from the first that ends at or after the requested offset.

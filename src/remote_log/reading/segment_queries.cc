@@ -37,7 +37,11 @@ class BatchCollector {
   }
 
   Result<BatchesRead> read() && {
-    TRY(walk_.seek(query_.from));
+    if (query_.resume_at) {
+      walk_.resume(*query_.resume_at, query_.from);
+    } else {
+      TRY(walk_.seek(query_.from));
+    }
     start_ = walk_.position();
     const std::optional<BatchInfo> first = TRY(walk_.peek());
     if (query_.trace != nullptr) trace_first(*query_.trace, first);
