@@ -42,7 +42,7 @@ class LogDownload {
   Result<void> copy(const RemoteRange& range) {
     TRY(close_file());
     Result<void> written;
-    const Result<void> walked = store_.walk(range, [&](BytesView batch, const record::EntryInfo& info) {
+    Result<void> walked = store_.walk(range, [&](BytesView batch, const record::EntryInfo& info) {
       written = append(batch, info);
       return written;
     });

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <stop_token>
 #include <thread>
 
 #include "base/source_path_testing.h"

@@ -39,7 +39,7 @@ CachedPart::~CachedPart() {
 Result<void> PartCache::admit() {
   const MutexLock lock(mu_);
   // The rejection is counted, which lets the network layer close connections that do not read their responses.
-  if (make_room({1}, Need::optional) || memory_->try_reserve({1})) return {};
+  if (free_memory_for({1}, Need::optional) || memory_->try_reserve({1})) return {};
   return remote_read_memory_is_short(*memory_);
 }
 
@@ -90,7 +90,7 @@ Result<void> PartCache::run_load(Entry& entry, const Load& load) {
 
   if (loaded && part->key.kind != PartKind::block) {
     part->bytes = part->vector;
-    make_room(size_of_loaded(*part), Need::required);
+    free_memory_for(size_of_loaded(*part), Need::required);
     part->memory_ = memory_->reserve_anyway(size_of_loaded(*part));
   }
   // forget() may have removed the entry meanwhile.
@@ -108,7 +108,7 @@ Result<void> PartCache::run_load(Entry& entry, const Load& load) {
 PartCache::Entries::iterator PartCache::add(const PartKey& key, Need need) {
   auto part = std::make_shared<CachedPart>(key);
   const bool has_memory = key.kind == PartKind::block ? allocate_block(*part, need)
-                                                      : make_room(kPartOverhead, need) || need == Need::required;
+                                                      : free_memory_for(kPartOverhead, need) || need == Need::required;
   return has_memory ? entries_.emplace(key, Entry{.part = std::move(part)}).first : entries_.end();
 }
 
@@ -117,7 +117,7 @@ bool PartCache::allocate_block(CachedPart& part, Need need) {
   }
   const auto size = static_cast<std::size_t>(part.key.size.value);
   if (part.key.size.value < kBlockBufferUnit) {
-    if (!make_room(part.key.size + kPartOverhead, need) && need != Need::required) return false;
+    if (!free_memory_for(part.key.size + kPartOverhead, need) && need != Need::required) return false;
     part.memory_ = memory_->reserve_anyway(part.key.size + kPartOverhead);
     part.vector.resize(size);
     part.bytes = part.vector;
@@ -143,7 +143,7 @@ bool PartCache::fits(ByteCount bytes, Need need) const {
   return (memory_->used() + bytes).value <= (need == Need::read_ahead ? capacity / 4 * 3 : capacity);
 }
 
-bool PartCache::make_room(ByteCount bytes, Need need) {
+bool PartCache::free_memory_for(ByteCount bytes, Need need) {
   while (!fits(bytes, need)) {
     if (!spares_->free_all() && !evict_one(need)) return false;
   }

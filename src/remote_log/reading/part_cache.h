@@ -124,7 +124,7 @@ class PartCache {
   Result<void> run_load(Entry& entry, const Load& load) REQUIRES(mu_);
 
   bool fits(ByteCount bytes, Need need) const;
-  bool make_room(ByteCount bytes, Need need) REQUIRES(mu_);
+  bool free_memory_for(ByteCount bytes, Need need) REQUIRES(mu_);
   bool evict_one(Need need) REQUIRES(mu_);
   bool evict_oldest(const std::list<PartKey>& keys, DurationMs min_idle) REQUIRES(mu_);
   void move_to(Entry& entry, State state) REQUIRES(mu_);

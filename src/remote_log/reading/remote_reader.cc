@@ -69,11 +69,6 @@ Result<StoredBatches> read_found_segment(const std::shared_ptr<SegmentCache>& ca
 
 }  // namespace
 
-FoundSegment whole_segment(RemoteSegment segment) {
-  const Offset end = next(segment.last_offset);
-  return {std::move(segment), end};
-}
-
 RemoteReader::RemoteReader(SegmentStore& store, const Clock& clock, ReaderOptions options)
     : cache_(std::make_shared<SegmentCache>(
           store, clock, options.memory ? std::move(options.memory) : std::make_shared<MemoryPool>(kDefaultReaderMemory),

@@ -77,9 +77,6 @@ struct RemoteAborts {
   bool is_complete = false;                          // no later marker concerns the range
 };
 
-// All of a segment, for a caller that has no history.
-FoundSegment whole_segment(RemoteSegment segment);
-
 class RemoteReader {
  public:
   // Both must outlive the reader.

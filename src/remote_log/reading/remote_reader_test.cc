@@ -276,7 +276,8 @@ TEST_F(RemoteReaderTest, TheLargestTimestampIsThatOfARecordThatStillExists) {
 }
 
 TEST_F(RemoteReaderTest, TracesTheStepsOfALookup) {
-  const FoundSegment found = whole_segment(add(batches_of_two(0, 40)));
+  const RemoteSegment whole = add(batches_of_two(0, 40));
+  const FoundSegment found{whole, next(whole.last_offset)};
   storage::LookupTrace trace;
   const StoredBatches batches = reader_.read(found, {.from = {61}, .trace = &trace}, {}).value();
   using Kind = storage::LookupStepKind;

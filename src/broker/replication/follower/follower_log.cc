@@ -217,7 +217,7 @@ Result<bool> FollowerLog::start_after_remote(const FollowerStart& start) {
   if (!current.tiering().is_tiered()) return Error{Errc::closed, "its topic is not tiered on this broker"};
   TRY(check_remote_copy(current, start));
   std::optional<Error> rejection;
-  const bool has_moved = TRY(change_position([&](storage::PartitionLog& log) -> Result<void> {
+  const auto restart_after_prefix = [&](storage::PartitionLog& log) -> Result<void> {
     const bool had_records = log.tiering().local_start_offset() < old_end;
     const Result<void> restarted = context_.logs.restart_after_remote(log.partition(), start.remote->prefix);
     if (!restarted && (restarted.error().code == Errc::corrupt || restarted.error().code == Errc::invalid)) {
@@ -230,7 +230,8 @@ Result<bool> FollowerLog::start_after_remote(const FollowerStart& start) {
         "{}: restarted the log at offset {} to follow broker {} in epoch {}. Offsets {} to {} stay in remote storage",
         log.partition().to_string(), next_offset, leader_, leader_epoch_, start.log_start, next_offset.value - 1);
     return {};
-  }));
+  };
+  const bool has_moved = TRY(change_position(restart_after_prefix));
   if (rejection) return *rejection;
   return has_moved;
 }

@@ -41,7 +41,8 @@ void RemoteStarter::find_start(const Request& request, Done done) {
     search->log_start = start.offset;
     const bool can_ask =
         replica_list_offsets_version(search->request.metadata_version) >= special_offsets::kLatestTieredVersion;
-    search->request.skips_uploaded&& can_ask ? find_last_uploaded(search) : find_local_start(search);
+    if (search->request.skips_uploaded && can_ask) return find_last_uploaded(search);
+    find_local_start(search);
   });
 }
 

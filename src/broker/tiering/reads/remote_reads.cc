@@ -205,10 +205,6 @@ const remote_log::RemoteReader& RemoteReads::reader() const {
   return parts_->reader;
 }
 
-remote_log::SegmentChain RemoteReads::chain_of(const Partition& partition) const {
-  return parts_->log_of(partition).chain();
-}
-
 const Clock& RemoteReads::clock() const {
   return parts_->env.clock;
 }

@@ -17,7 +17,6 @@
 
 namespace cordwood::remote_log {
 class RemoteReader;
-class SegmentChain;
 class SegmentStore;
 }  // namespace cordwood::remote_log
 
@@ -55,8 +54,6 @@ class RemoteReads {
 
   // For a caller with threads of its own that may block, such as the inspector. It shares the broker's cache.
   const remote_log::RemoteReader& reader() const;
-  // The remote segments of this broker's replica, as its leader epochs are at this moment.
-  remote_log::SegmentChain chain_of(const Partition& partition) const;
 
   // Completes a lookup by time, or without a `target` that of the largest timestamp. Search the local segments first,
   // and pass their result: a segment that retention deletes in between is then found remotely. `done` runs before this

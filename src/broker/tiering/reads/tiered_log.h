@@ -25,12 +25,9 @@ struct RemoteSearch {
 
 class TieredLog {
  public:
-  // The arguments must outlive this object, and `catalogs` also its chains.
+  // The arguments must outlive this object.
   TieredLog(const remote_log::RemoteReader& reader, const CatalogSource& catalogs, const Partition& partition,
             std::stop_token stop);
-
-  // It has the leader epochs of this moment, so take it after reading the local start. It does not block.
-  remote_log::SegmentChain chain() const;
 
   // Like PartitionLog::read(), for an offset below the local start. It sets only `range`, whose bytes are in memory,
   // and `aborted`. The first batch is returned even if it exceeds the limit.
@@ -41,6 +38,8 @@ class TieredLog {
   Result<std::optional<storage::FoundRecord>> complete(const RemoteSearch& search) const;
 
  private:
+  // It has the leader epochs of this moment, so take it after reading the local start. It does not block.
+  remote_log::SegmentChain chain() const;
   Result<std::vector<storage::AbortedTransaction>> aborted_in(Offset from,
                                                               const remote_log::StoredBatches& batches) const;
 

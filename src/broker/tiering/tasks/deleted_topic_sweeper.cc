@@ -104,8 +104,7 @@ void DeletedTopicSweeper::start_deleters(const Result<void>& search) {
     if (std::exchange(leftover.has_warned, true)) continue;
     env.logger.warn(
         "{} lists {} remote segments of {} with the unknown topic id {}. They stay in {}, because the metadata log "
-        "does "
-        "not show that the topic was deleted",
+        "does not show that the topic was deleted",
         remote_log::kMetadataTopic, leftover.totals.segments, partition.name.to_string(),
         partition.topic_id.to_string(), context().store.location());
   }

@@ -14,13 +14,14 @@ constexpr std::uint64_t kJitterSteps = 1'000;
 
 }  // namespace
 
-DurationMs retry_pause(const RemoteLogConfig& settings, std::int32_t failures, double chance) {
+DurationMs retry_pause(const RemoteLogConfig& settings, std::int32_t failures, double randomness) {
   const double doubled = std::ldexp(static_cast<double>(settings.manager_task_retry_backoff_ms.value),
                                     std::min(failures - 1, kMaxBackoffDoublings));
   const double pause =
       std::min({doubled, static_cast<double>(settings.manager_task_retry_backoff_max_ms.value), kMaxBackoffMs,
                 kMaxBackoffIntervals * static_cast<double>(settings.manager_task_interval_ms.value)});
-  return {std::max<std::int64_t>(std::llround(pause * (1 + settings.manager_task_retry_jitter * (2 * chance - 1))), 1)};
+  return {
+      std::max<std::int64_t>(std::llround(pause * (1 + settings.manager_task_retry_jitter * (2 * randomness - 1))), 1)};
 }
 
 PeriodicTask::PeriodicTask(const TaskContext& context, std::string activity)
@@ -60,8 +61,8 @@ void PeriodicTask::finish(const Result<void>& outcome) {
     const MutexLock lock(mu_);
     last_failure_ = {outcome.error().message(), env.clock.now()};
   }
-  const double chance = static_cast<double>(env.random.below(kJitterSteps)) / kJitterSteps;
-  end_round(retry_pause(env.config.remote_log, ++failures_, chance));
+  const double randomness = static_cast<double>(env.random.below(kJitterSteps)) / kJitterSteps;
+  end_round(retry_pause(env.config.remote_log, ++failures_, randomness));
 }
 
 void PeriodicTask::finish_and_resume_after(DurationMs pause) {

@@ -20,8 +20,8 @@
 
 namespace cordwood::broker::tiering {
 
-// The pause after this many failures in a row. `chance` is uniform in [0, 1).
-DurationMs retry_pause(const RemoteLogConfig& settings, std::int32_t failures, double chance);
+// The pause after this many failures in a row. `randomness` is uniform in [0, 1).
+DurationMs retry_pause(const RemoteLogConfig& settings, std::int32_t failures, double randomness);
 
 class PeriodicTask : public std::enable_shared_from_this<PeriodicTask> {
  public:

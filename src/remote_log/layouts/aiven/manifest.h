@@ -16,7 +16,7 @@
 
 namespace cordwood::remote_log::aiven {
 
-// It has room for the longest list of chunk sizes that the plugin accepts.
+// It allows for the longest list of chunk sizes that the plugin accepts.
 inline constexpr ByteCount kMaxManifestSize{16 * MiB};
 
 // A data key that only the named RSA key pair can decrypt.
