@@ -4,9 +4,8 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 
-#include "remote_log/catalog/partition_catalog.h"
+#include "remote_log/catalog/catalog_access.h"
 #include "remote_log/remote_segment.h"
 
 namespace cordwood::broker::tiering {
@@ -19,15 +18,27 @@ enum class CatalogState : std::uint8_t {
   unavailable,
 };
 
+// The error of whatever needs a catalog that is not ready.
+inline Error catalog_not_ready() {
+  return {Errc::locked, "__remote_log_metadata is not loaded yet, or is unavailable"};
+}
+
 class CatalogSource {
  public:
-  using Query = std::function<void(const remote_log::PartitionCatalog&)>;
-
   virtual ~CatalogSource() = default;
 
   // Runs `query` before it returns, if the result is `ready`. A lock that requests wait for is held meanwhile, so
   // `query` must be short, must not block, and must not call this source. A follower's catalog may lag the leader's.
-  virtual CatalogState query(const remote_log::TopicIdPartition& partition, const Query& query) const = 0;
+  virtual CatalogState query(const remote_log::TopicIdPartition& partition,
+                             const remote_log::CatalogQuery& query) const = 0;
+
+  // It fails with catalog_not_ready(). This source must outlive it.
+  remote_log::CatalogAccess access_to(const remote_log::TopicIdPartition& partition) const {
+    return [this, partition](const remote_log::CatalogQuery& lookup) -> Result<void> {
+      if (query(partition, lookup) == CatalogState::ready) return {};
+      return catalog_not_ready();
+    };
+  }
 };
 
 }  // namespace cordwood::broker::tiering

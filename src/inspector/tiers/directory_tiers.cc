@@ -30,7 +30,7 @@ std::shared_ptr<const TierAt> DirectoryTiers::tier_of(const offline::DataDirecto
   if (!partition.is_tiered || (log != nullptr && !log->tiering().is_tiered())) return nullptr;
   const offline::TieredLog tiered = offline::read_tiered_log(fs_, data, partition);
   const auto query_catalog = [stored = catalog_of(data),
-                              name = tiered.partition](const TierAt::Query& query) -> Result<void> {
+                              name = tiered.partition](const remote_log::CatalogQuery& query) -> Result<void> {
     const Result<const remote_log::PartitionCatalog*> found = stored->find(name);
     if (!found) return Error{Errc::io, found.error().message()};
     query(**found);

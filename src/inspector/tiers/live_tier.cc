@@ -16,7 +16,7 @@ namespace {
 namespace tiering = broker::tiering;
 
 Result<void> query_live_catalog(const tiering::RemoteLogManager& manager, const remote_log::TopicIdPartition& name,
-                                const TierAt::Query& query) {
+                                const remote_log::CatalogQuery& query) {
   const tiering::CatalogState state = manager.catalogs().query(name, query);
   if (state == tiering::CatalogState::ready) return {};
   const std::optional<tiering::TieringStatus> status = manager.status(name);
@@ -33,14 +33,16 @@ std::shared_ptr<const TierAt> live_tier_of(const broker::View& view, const stora
                                            StoreCalls& calls) {
   if (!log.tiering().is_tiered()) return nullptr;
   const Error switched_off{Errc::io, "this broker has no remote storage settings"};
-  TierAt tier{.catalog = [switched_off](const TierAt::Query&) -> Result<void> { return switched_off; },
+  TierAt tier{.catalog = [switched_off](const remote_log::CatalogQuery&) -> Result<void> { return switched_off; },
               .history = {log.epochs(), Offset{INT64_MAX}},
               .log_start = log.log_start_offset(),
               .store = switched_off,
               .calls = &calls};
   if (tiering::RemoteLogManager* manager = view.remote_logs()) {
     const remote_log::TopicIdPartition name{topic_id, log.partition()};
-    tier.catalog = [manager, name](const TierAt::Query& query) { return query_live_catalog(*manager, name, query); };
+    tier.catalog = [manager, name](const remote_log::CatalogQuery& query) {
+      return query_live_catalog(*manager, name, query);
+    };
     tier.store = TierStore{manager->store().location(), {std::shared_ptr<void>(), &manager->reads().reader()}};
     if (std::optional<tiering::TieringStatus> status = manager->status(name)) {
       tier.is_follower = !status->is_leader;

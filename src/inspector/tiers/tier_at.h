@@ -4,7 +4,6 @@
 // another broker. A TierAt lives for one request. Thread safety: safe for all threads except event loops.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -12,6 +11,7 @@
 #include "base/result.h"
 #include "base/types.h"
 #include "broker/tiering/tiering_status.h"
+#include "remote_log/catalog/catalog_access.h"
 #include "remote_log/catalog/log_history.h"
 #include "remote_log/catalog/partition_catalog.h"
 
@@ -30,11 +30,8 @@ struct TierStore {
 };
 
 struct TierAt {
-  using Query = std::function<void(const remote_log::PartitionCatalog&)>;
-
-  // Runs the query, or fails with the reason: Errc::closed while the catalog is loading, and otherwise Errc::io. In a
-  // broker, the query runs under a lock that requests wait for, so it must be short.
-  std::function<Result<void>(const Query&)> catalog;
+  // It fails with Errc::closed while the catalog is loading, and otherwise with Errc::io.
+  remote_log::CatalogAccess catalog;
   // Its last epoch has no end, because the copies may reach beyond a follower's log.
   remote_log::LogHistory history;
   Offset log_start;

@@ -34,8 +34,7 @@ Result<void> call_tier(const PartitionAt& at, Offset from, const std::function<R
   const auto run = [&]() -> Result<void> {
     TRY(tier.catalog([](const remote_log::PartitionCatalog&) {}));
     if (!tier.store) return Error{Errc::io, tier.store.error().message()};
-    const remote_log::SegmentChain chain([&](const TierAt::Query& query) { return tier.catalog(query).has_value(); },
-                                         tier.history);
+    const remote_log::SegmentChain chain(tier.catalog, tier.history);
     return tier.calls->run([&](const std::stop_token& stop) { return read({*tier.store->reader, chain, stop}); });
   };
   const Result<void> outcome = run();

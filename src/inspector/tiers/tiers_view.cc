@@ -23,9 +23,6 @@ namespace {
 using remote_log::PartitionCatalog;
 using remote_log::RemoteSegment;
 
-// The broker's requests wait while the catalog is read, so it is read in portions.
-constexpr std::size_t kSegmentsPerQuery = 500;
-
 Error not_tiered(const PartitionAt& at) {
   return {Errc::not_found, fmt::format("{} does not use remote storage", at.partition.to_string())};
 }
@@ -47,17 +44,7 @@ Result<std::vector<SegmentOutline>> outline_catalog(const TierAt& tier) {
                         tier_state_of(segment, tier.history)});
     return true;
   };
-  for (std::optional<Offset> resume = Offset{0}; resume;) {
-    const Offset from = *std::exchange(resume, std::nullopt);
-    const std::size_t enough = outlines.size() + kSegmentsPerQuery;
-    const auto add_finished = [&](const RemoteSegment& segment) {
-      if (segment.base_offset < from) return true;
-      if (outlines.size() < enough || segment.base_offset == outlines.back().base) return add(segment);
-      resume = segment.base_offset;
-      return false;
-    };
-    TRY(tier.catalog([&](const PartitionCatalog& catalog) { catalog.visit_finished(from, add_finished); }));
-  }
+  TRY(remote_log::visit_finished_in_portions(tier.catalog, add));
   const std::ptrdiff_t finished = std::ssize(outlines);
   TRY(tier.catalog([&](const PartitionCatalog& catalog) { catalog.visit_unfinished(add); }));
   std::ranges::inplace_merge(outlines, outlines.begin() + finished, {}, &SegmentOutline::base);

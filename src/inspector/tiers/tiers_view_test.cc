@@ -42,7 +42,7 @@ class TiersViewTest : public testing::Test {
   PartitionAt partition(std::int64_t local_start) {
     PartitionAt at{.partition = name_.name, .fs = &stage_.fs(), .directory = "/"};
     EXPECT_TRUE(at.fs->open("/" + storage::segment_file_name({local_start}, ".log"), io::OpenMode::create));
-    const auto query_catalog = [this](const TierAt::Query& query) -> Result<void> {
+    const auto query_catalog = [this](const remote_log::CatalogQuery& query) -> Result<void> {
       ++queries_;
       if (is_loading_) return Error{Errc::closed, "still loading"};
       query(catalog_);

@@ -221,7 +221,8 @@ TEST_F(RemoteReaderTest, AHoleInTheCatalogOrACatalogThatLoadsIsAnError) {
   EXPECT_EQ(read(5).error().code, Errc::out_of_range);
   EXPECT_FALSE(reader_.find_by_timestamp(chain(), kFirstTime + DurationMs{5}, {{0}, end_}, {}));
   EXPECT_FALSE(reader_.aborted_transactions(chain(), {0}, {2}, end_, {}));
-  const SegmentChain loading([](const SegmentChain::Query& /*query*/) { return false; }, LogHistory({}, end_));
+  const CatalogAccess not_loaded = [](const CatalogQuery& /*query*/) { return Error{Errc::locked, "loading"}; };
+  const SegmentChain loading(not_loaded, LogHistory({}, end_));
   EXPECT_EQ(reader_.read(loading, {.from = {0}}, end_, {}).error().code, Errc::locked);
 }
 

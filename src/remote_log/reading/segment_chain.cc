@@ -11,22 +11,9 @@ Error no_segment_holds(Offset offset) {
 
 }  // namespace
 
-SegmentChain::SegmentChain(const PartitionCatalog& catalog, LogHistory history)
-    : SegmentChain(
-          [&catalog](const Query& query) {
-            query(catalog);
-            return true;
-          },
-          std::move(history)) {}
-
-Result<void> SegmentChain::ask(const Query& query) const {
-  if (access_(query)) return {};
-  return Error{Errc::locked, "__remote_log_metadata has not been loaded"};
-}
-
 Result<FoundSegment> SegmentChain::holding(Offset offset) const {
   std::optional<FoundSegment> found;
-  TRY(ask([&](const PartitionCatalog& catalog) { found = catalog.find(history_, offset); }));
+  TRY(access_([&](const PartitionCatalog& catalog) { found = catalog.find(history_, offset); }));
   if (!found) return no_segment_holds(offset);
   return *std::move(found);
 }
@@ -34,14 +21,14 @@ Result<FoundSegment> SegmentChain::holding(Offset offset) const {
 Result<void> SegmentChain::require(Offset from, Offset end) const {
   if (from >= end) return {};
   std::optional<Offset> missing;
-  TRY(ask([&](const PartitionCatalog& catalog) { missing = catalog.first_missing(history_, from, end); }));
+  TRY(access_([&](const PartitionCatalog& catalog) { missing = catalog.first_missing(history_, from, end); }));
   if (missing) return no_segment_holds(*missing);
   return {};
 }
 
 Result<std::optional<FoundSegment>> SegmentChain::find_within(Offset from, Offset end, const Lookup& lookup) const {
   std::optional<FoundSegment> found;
-  if (from < end) TRY(ask([&](const PartitionCatalog& catalog) { found = lookup(catalog); }));
+  if (from < end) TRY(access_([&](const PartitionCatalog& catalog) { found = lookup(catalog); }));
   if (found && found->segment.base_offset >= end) found.reset();
   return found;
 }

@@ -1,7 +1,7 @@
 // The remote segments that hold the records of one replica: a catalog, seen through that replica's history.
 //
-// Every lookup asks the catalog anew, so a chain follows uploads and deletions. All fail with Errc::locked while the
-// catalog cannot be used. Thread safety: as safe as the access to the catalog.
+// Every lookup asks the catalog anew, so a chain follows uploads and deletions. All fail like the CatalogAccess while
+// the catalog cannot be used. Thread safety: as safe as the access to the catalog.
 #pragma once
 
 #include <functional>
@@ -10,6 +10,7 @@
 
 #include "base/result.h"
 #include "base/types.h"
+#include "remote_log/catalog/catalog_access.h"
 #include "remote_log/catalog/log_history.h"
 #include "remote_log/catalog/partition_catalog.h"
 
@@ -17,13 +18,10 @@ namespace cordwood::remote_log {
 
 class SegmentChain {
  public:
-  using Query = std::function<void(const PartitionCatalog&)>;
-  // Runs the query, or returns false if the catalog cannot be used.
-  using CatalogAccess = std::function<bool(const Query&)>;
-
   SegmentChain(CatalogAccess access, LogHistory history) : access_(std::move(access)), history_(std::move(history)) {}
   // `catalog` must outlive the chain.
-  SegmentChain(const PartitionCatalog& catalog, LogHistory history);
+  SegmentChain(const PartitionCatalog& catalog, LogHistory history)
+      : SegmentChain(direct_access_to(catalog), std::move(history)) {}
 
   // Fails with Errc::out_of_range if no segment holds the offset.
   Result<FoundSegment> holding(Offset offset) const;
@@ -38,7 +36,6 @@ class SegmentChain {
  private:
   using Lookup = std::function<std::optional<FoundSegment>(const PartitionCatalog&)>;
 
-  Result<void> ask(const Query& query) const;
   Result<std::optional<FoundSegment>> find_within(Offset from, Offset end, const Lookup& lookup) const;
 
   CatalogAccess access_;

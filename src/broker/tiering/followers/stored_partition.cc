@@ -39,10 +39,6 @@ std::optional<Offset> find_contradicted_boundary(const PartitionCatalog& catalog
 
 }  // namespace
 
-Error catalog_is_not_ready() {
-  return {Errc::locked, "the catalog of remote segments is not loaded yet"};
-}
-
 std::optional<LeaderEpoch> newest_epoch_at(const PartitionCatalog& catalog, Offset offset, LeaderEpoch limit) {
   std::optional<LeaderEpoch> newest;
   catalog.visit_finished(offset, [&](const RemoteSegment& segment) {
@@ -67,9 +63,7 @@ Result<RemoteStart> StoredPartition::start_at(Offset next_offset, LeaderEpoch la
 Result<LogHistory> StoredPartition::read_history(Offset end, LeaderEpoch last_epoch, Offset log_start) {
   const Offset last = end - OffsetDelta{1};
   std::optional<RemoteSegment> segment;
-  if (!catalog_([&](const PartitionCatalog& catalog) { segment = catalog.find(last_epoch, last); })) {
-    return catalog_is_not_ready();
-  }
+  TRY(catalog_([&](const PartitionCatalog& catalog) { segment = catalog.find(last_epoch, last); }));
   if (!segment) {
     return Error{Errc::out_of_range, fmt::format("no remote segment holds offset {} in epoch {}", last, last_epoch)};
   }
@@ -85,14 +79,13 @@ Result<LogHistory> StoredPartition::read_history(Offset end, LeaderEpoch last_ep
     return Error{Errc::corrupt, fmt::format("{} do not ascend to epoch {}", name, last_epoch)};
   }
   std::optional<Offset> contradicted;
-  const bool is_ready = catalog_([&](const PartitionCatalog& catalog) {
+  TRY(catalog_([&](const PartitionCatalog& catalog) {
     // The uploader's log may have started later than the leader's does.
     if (epochs.front().start_offset > log_start && catalog.find(epochs.front().epoch, log_start)) {
       epochs.front().start_offset = log_start;
     }
     contradicted = find_contradicted_boundary(catalog, LogHistory(epochs, end), log_start);
-  });
-  if (!is_ready) return catalog_is_not_ready();
+  }));
   if (!contradicted) return LogHistory(std::move(epochs), end);
   return Error{Errc::corrupt, fmt::format("{} contradict the other segments at offset {}", name, *contradicted)};
 }

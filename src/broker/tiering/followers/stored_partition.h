@@ -17,7 +17,7 @@ namespace cordwood::broker::tiering {
 class StoredPartition final : public RemotePartition {
  public:
   // `store` and `reader` must outlive this object.
-  StoredPartition(remote_log::SegmentChain::CatalogAccess catalog, remote_log::SegmentStore& store,
+  StoredPartition(remote_log::CatalogAccess catalog, remote_log::SegmentStore& store,
                   const remote_log::RemoteReader& reader, std::stop_token stop)
       : catalog_(std::move(catalog)), store_(store), reader_(reader), stop_(std::move(stop)) {}
 
@@ -29,14 +29,11 @@ class StoredPartition final : public RemotePartition {
   Result<ByteVector> read_producers(const remote_log::LogHistory& history, Offset log_start);
   Result<ByteVector> read_companion(const remote_log::RemoteSegment& segment, remote_log::Companion which);
 
-  const remote_log::SegmentChain::CatalogAccess catalog_;
+  const remote_log::CatalogAccess catalog_;
   remote_log::SegmentStore& store_;
   const remote_log::RemoteReader& reader_;
   const std::stop_token stop_;
 };
-
-// The error of a lookup while the catalog cannot be used.
-Error catalog_is_not_ready();
 
 // The newest epoch up to `limit` in which a finished segment holds `offset`.
 std::optional<LeaderEpoch> newest_epoch_at(const remote_log::PartitionCatalog& catalog, Offset offset,

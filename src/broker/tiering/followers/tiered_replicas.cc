@@ -28,15 +28,13 @@ struct TieredReplicas::Parts {
                                                 deps.env.config.remote_log.manager_follower_thread_pool_size, 1)))) {}
 
   std::unique_ptr<RemotePartition> open(const remote_log::TopicIdPartition& partition) const {
-    const auto access = [&catalogs = deps.catalogs, partition](const CatalogSource::Query& query) {
-      return catalogs.query(partition, query) == CatalogState::ready;
-    };
-    return std::make_unique<StoredPartition>(access, deps.store, deps.reader, stop.get_token());
+    return std::make_unique<StoredPartition>(deps.catalogs.access_to(partition), deps.store, deps.reader,
+                                             stop.get_token());
   }
 
-  Result<void> query(const remote_log::TopicIdPartition& partition, const CatalogSource::Query& lookup) const {
+  Result<void> query(const remote_log::TopicIdPartition& partition, const remote_log::CatalogQuery& lookup) const {
     if (!stop.stop_requested() && deps.catalogs.query(partition, lookup) == CatalogState::ready) return {};
-    return catalog_is_not_ready();
+    return catalog_not_ready();
   }
 
   // A pool that has stopped drops the function, so it may refer to this object.

@@ -24,7 +24,8 @@ CatalogState ReplayedCatalog::state_of(PartitionId shard) const {
                                                                       : CatalogState::loading;
 }
 
-CatalogState ReplayedCatalog::query(const remote_log::TopicIdPartition& partition, const Query& query) const {
+CatalogState ReplayedCatalog::query(const remote_log::TopicIdPartition& partition,
+                                    const remote_log::CatalogQuery& query) const {
   const MutexLock lock(mu_);
   const CatalogState state = state_of(shard_of(partition));
   if (state != CatalogState::ready) return state;
@@ -36,7 +37,7 @@ CatalogState ReplayedCatalog::query(const remote_log::TopicIdPartition& partitio
   return state;
 }
 
-void ReplayedCatalog::for_each_loaded(const Query& visit) const {
+void ReplayedCatalog::for_each_loaded(const remote_log::CatalogQuery& visit) const {
   const MutexLock lock(mu_);
   for (const auto& [partition, catalog] : catalog_.partitions()) {
     if (state_of(shard_of(partition)) == CatalogState::ready) visit(catalog);

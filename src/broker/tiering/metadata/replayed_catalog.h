@@ -32,9 +32,10 @@ class ReplayedCatalog final : public CatalogSource {
   // The partition of __remote_log_metadata that has the records of `partition`.
   PartitionId shard_of(const remote_log::TopicIdPartition& partition) const;
 
-  CatalogState query(const remote_log::TopicIdPartition& partition, const Query& query) const override;
+  CatalogState query(const remote_log::TopicIdPartition& partition,
+                     const remote_log::CatalogQuery& query) const override;
   // Visits the partitions of all loaded shards. The limits of query() apply.
-  void for_each_loaded(const Query& visit) const;
+  void for_each_loaded(const remote_log::CatalogQuery& visit) const;
   std::optional<TaskFailure> problem_of(const remote_log::TopicIdPartition& partition) const;
 
   void apply(std::span<const remote_log::MetadataRecord> records);

@@ -56,11 +56,7 @@ TieredLog::TieredLog(const remote_log::RemoteReader& reader, const CatalogSource
     : reader_(reader), catalogs_(catalogs), partition_(partition), log_(*partition.log()), stop_(std::move(stop)) {}
 
 remote_log::SegmentChain TieredLog::chain() const {
-  auto access = [&catalogs = catalogs_, id = remote_log::TopicIdPartition{partition_.topic_id(), partition_.name()}](
-                    const remote_log::SegmentChain::Query& query) {
-    return catalogs.query(id, query) == CatalogState::ready;
-  };
-  return {std::move(access), history_of(log_)};
+  return {catalogs_.access_to({partition_.topic_id(), partition_.name()}), history_of(log_)};
 }
 
 Result<storage::ReadResult> TieredLog::read(const storage::ReadOptions& options, MemoryPool& memory) const {

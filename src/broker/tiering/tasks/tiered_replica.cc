@@ -9,10 +9,6 @@
 
 namespace cordwood::broker::tiering {
 
-Error catalog_not_ready() {
-  return {Errc::locked, "__remote_log_metadata is unavailable"};
-}
-
 Result<void> TieredReplica::update_log(const CatalogSource& catalog) const {
   storage::LogTiering& tiering = log().tiering();
   if (tiering.lacks_remote_epochs()) TRY(restore_epochs(catalog));

@@ -57,7 +57,4 @@ class TieredReplica {
   const remote_log::SharedStoreMark shared_store_;
 };
 
-// The error of a task that finds the catalog unusable.
-Error catalog_not_ready();
-
 }  // namespace cordwood::broker::tiering
