@@ -49,7 +49,7 @@ Result<void> add_retention_loss(const PartitionAt& at, const storage::LogConfig&
   total.remote_storage_enable = false;
   const JudgedSegments judged = judge_segments(at, extent, sizes, total, now, 0, 0);
   const RemoteLoss remote = at.tier ? TRY(find_remote_loss(at, proposed, now)) : RemoteLoss{};
-  if (!judged.complete || !judged.unreadable.empty() || !remote.is_complete) ++preview.unchecked_partitions;
+  if (!judged.complete || !judged.unreadable.empty()) ++preview.unchecked_partitions;
 
   api::PartitionLoss loss{.partition = at.partition.partition.value,
                           .segments = remote.segments,

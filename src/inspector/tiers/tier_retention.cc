@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstddef>
+#include <optional>
 #include <utility>
 
 #include "broker/tiering/remote_log_manager.h"
@@ -17,23 +19,20 @@ namespace {
 
 using remote_log::RemoteVerdict;
 
+// It limits the memory of a forecast.
+constexpr std::size_t kMaxForecastSegments = 5'000;
+
 Result<remote_log::RetainedLog> retained_log_at(const PartitionAt& at, TimestampMs now) {
   if (!at.log) return Error{Errc::io, "the log is not open"};
   return broker::tiering::retained_log_of(*at.log, now);
-}
-
-bool is_copied(const RemoteVerdict& verdict) {
-  return verdict.segment.state == remote_log::SegmentState::copy_finished;
 }
 
 std::string remote_loss_sentence(const RemoteLoss& loss) {
   if (loss.total_bytes == ByteCount{0}) return "No segment has been copied yet.";
   if (loss.segments == 0)
     return fmt::format("Remote retention keeps all segments. The oldest is kept: {}.", loss.reason);
-  return fmt::format(
-      "Remote retention deletes {}{} ({}), and the log then starts at offset {}{}. The last is deleted: {}.",
-      loss.is_complete ? "" : "more than ", offline::counted(loss.segments, "segment"), size_words(loss.bytes),
-      loss.log_start, loss.is_complete ? "" : " or later", loss.reason);
+  return fmt::format("Remote retention deletes {} ({}), and the log then starts at offset {}. The last is deleted: {}.",
+                     offline::counted(loss.segments, "segment"), size_words(loss.bytes), loss.log_start, loss.reason);
 }
 
 }  // namespace
@@ -45,31 +44,22 @@ Result<RemoteLoss> find_remote_loss(const PartitionAt& at, const storage::LogCon
   if (log.is_switched_off) log.log_start = at.log->tiering().local_start_offset();
 
   RemoteLoss loss{.log_start = log.log_start};
-  remote_log::RetentionPlan plan;
-  std::optional<RemoteVerdict> oldest;
-  const auto judge = [&](const remote_log::PartitionCatalog& catalog) {
-    loss.total_bytes = catalog.totals().size;
-    plan = remote_log::plan_retention(catalog, log, kMaxJudgedRemoteSegments);
-    remote_log::explain_retention(catalog, log, [&](const RemoteVerdict& verdict) {
-      if (is_copied(verdict)) oldest = verdict;
-      return !oldest;
-    });
-  };
-  TRY(at.tier->catalog(judge));
+  TRY(at.tier->catalog([&](const remote_log::PartitionCatalog& catalog) { loss.total_bytes = catalog.totals().size; }));
   if (!config.remote_storage_enable && !log.is_switched_off) {
     loss.reason = "remote.storage.enable is not set, so no remote segment is deleted";
     return loss;
   }
-  loss.log_start = std::max(loss.log_start, plan.log_start);
-  loss.is_complete = plan.deletions.size() < kMaxJudgedRemoteSegments;
-  const RemoteVerdict* explained = oldest ? &*oldest : nullptr;
-  for (const RemoteVerdict& verdict : plan.deletions) {
-    if (!is_copied(verdict)) continue;
-    ++loss.segments;
-    loss.bytes += verdict.segment.size;
-    explained = &verdict;
-  }
-  if (explained != nullptr) loss.reason = remote_log::describe_reason(*explained, log);
+  std::optional<RemoteVerdict> explained;
+  const auto add = [&](const RemoteVerdict& verdict) {
+    if (verdict.is_deleted()) {
+      ++loss.segments;
+      loss.bytes += verdict.segment.size;
+    }
+    if (verdict.is_deleted() || !explained) explained = verdict;
+    return !verdict.keeps_later_ones();
+  };
+  loss.log_start = TRY(remote_log::forecast_retention(at.tier->catalog, log, add));
+  if (explained) loss.reason = remote_log::describe_reason(*explained, log);
   return loss;
 }
 
@@ -97,7 +87,7 @@ Result<std::vector<storage::RetentionVerdict>> forecast_remote_retention(const P
   std::vector<storage::RetentionVerdict> verdicts;
   std::size_t judged = 0;
   const auto add = [&](const RemoteVerdict& remote) {
-    if (is_copied(remote) && remote.hold != remote_log::RemoteHold::other_history) {
+    if (remote.hold != remote_log::RemoteHold::other_history) {
       verdicts.push_back(
           {.segment = {remote.segment.base_offset, next(remote.segment.last_offset), remote.segment.size},
            .goes = remote.is_deleted(),
@@ -105,10 +95,9 @@ Result<std::vector<storage::RetentionVerdict>> forecast_remote_retention(const P
            .goes_after = remote.expires_after,
            .limits = log.limits});
     }
-    return ++judged < kMaxJudgedRemoteSegments;
+    return ++judged < kMaxForecastSegments;
   };
-  const auto judge = [&](const remote_log::PartitionCatalog& catalog) { explain_retention(catalog, log, add); };
-  TRY(at.tier->catalog(judge));
+  TRY(remote_log::forecast_retention(at.tier->catalog, log, add));
   if (!verdicts.empty()) verdicts.push_back({.segment = {.base_offset = verdicts.back().segment.next_offset}});
   return verdicts;
 }

@@ -1,12 +1,10 @@
 // What remote retention does to a tiered partition, by the rule that the leader's task applies.
 //
-// The partition must have a tier. The rule runs under the catalog's lock, so it judges only the oldest
-// kMaxJudgedRemoteSegments. Errors: those of TierAt::catalog; io without a log. Thread safety: safe for all threads.
+// The partition must have a tier. Errors: those of TierAt::catalog; io without a log.
+// Thread safety: safe for all threads.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,15 +17,12 @@
 
 namespace cordwood::inspector {
 
-inline constexpr std::size_t kMaxJudgedRemoteSegments = 5'000;
-
 struct RemoteLoss {
   ByteCount total_bytes;  // of all copied segments
   std::int64_t segments = 0;
   ByteCount bytes;
-  Offset log_start;         // after the deletion
-  bool is_complete = true;  // if not, more segments are deleted
-  std::string reason;       // a clause about the last deleted segment, or else about the oldest one
+  Offset log_start;    // after the deletion
+  std::string reason;  // a clause about the last deleted segment, or else about the oldest one
 };
 
 // The copied segments that a check at `now` would delete if the topic had `config`.
@@ -37,7 +32,7 @@ Result<RemoteLoss> find_remote_loss(const PartitionAt& at, const storage::LogCon
 api::TieredRetention view_tiered_retention(const PartitionAt& at, const storage::LogConfig& config, Offset log_start,
                                            TimestampMs now);
 
-// The verdicts of the oldest remote segments, for warnings about unread records. Unlike the verdicts of the local
+// The verdicts of the oldest 5,000 remote segments, for warnings about unread records. Unlike the verdicts of the local
 // segments, they say when records are lost. The last one stands for all later offsets, and predicts nothing.
 Result<std::vector<storage::RetentionVerdict>> forecast_remote_retention(const PartitionAt& at, TimestampMs now);
 

@@ -22,11 +22,11 @@ ByteCount total_size_of(const PartitionCatalog& catalog, const RetainedLog& log)
   return size;
 }
 
-// Judges the unfinished segments in any order, and the finished ones from the oldest on.
+// Judges the unfinished segments in any order, and the finished ones from the oldest on. It keeps no reference to the
+// catalog.
 class RemoteRetentionWalk {
  public:
-  RemoteRetentionWalk(const PartitionCatalog& catalog, const RetainedLog& log)
-      : catalog_(catalog), log_(log), log_start_(log.log_start) {
+  RemoteRetentionWalk(const PartitionCatalog& catalog, const RetainedLog& log) : log_(log), log_start_(log.log_start) {
     const std::vector<storage::EpochEntry>& epochs = log.history.epochs();
     is_outdated_ = epochs.empty() || catalog.newest_epoch() > epochs.back().epoch;
     if (log.limits.deletes && log.limits.retention_bytes >= ByteCount{0}) {
@@ -38,17 +38,34 @@ class RemoteRetentionWalk {
   bool is_outdated() const { return is_outdated_; }
   bool has_kept_one() const { return has_kept_one_; }
 
-  RemoteVerdict judge(const RemoteSegment& segment) {
+  RemoteVerdict judge_unfinished(const PartitionCatalog& catalog, const RemoteSegment& segment) const {
     RemoteVerdict verdict{segment};
     if (segment.state == SegmentState::delete_started) {
       verdict.rule = RemoteRule::unfinished_deletion;
-    } else if (is_outdated_ || last_epoch_of(segment) > log_.history.epochs().back().epoch) {
+    } else if (is_of_newer_leader(segment)) {
       verdict.hold = RemoteHold::newer_leader;
-    } else if (segment.state == SegmentState::copy_started) {
-      judge_attempt(verdict);
     } else {
-      judge_finished(verdict);
+      judge_attempt(catalog, verdict);
     }
+    return verdict;
+  }
+
+  RemoteVerdict judge_finished(const RemoteSegment& segment) {
+    RemoteVerdict verdict{segment};
+    if (is_of_newer_leader(segment)) {
+      verdict.hold = RemoteHold::newer_leader;
+      return verdict;
+    }
+    const bool is_valid = log_.history.is_valid(segment);
+    verdict.rule = rule_for_useless(segment);
+    if (!verdict.is_deleted()) {
+      if (is_valid) {
+        apply_limits(verdict);
+      } else {
+        verdict.hold = RemoteHold::other_history;
+      }
+    }
+    if (is_valid && excess_) *excess_ -= segment.size;
     return verdict;
   }
 
@@ -65,6 +82,10 @@ class RemoteRetentionWalk {
     return segment.epochs.empty() ? LeaderEpoch{-1} : segment.epochs.back().epoch;
   }
 
+  bool is_of_newer_leader(const RemoteSegment& segment) const {
+    return is_outdated_ || last_epoch_of(segment) > log_.history.epochs().back().epoch;
+  }
+
   // The rules for a segment that holds nothing that the log still has.
   RemoteRule rule_for_useless(const RemoteSegment& segment) const {
     if (log_.is_switched_off) return RemoteRule::switched_off;
@@ -73,29 +94,16 @@ class RemoteRetentionWalk {
   }
 
   // Its writer may still finish it, and a replica may then count on it. So other copies must hold its records.
-  void judge_attempt(RemoteVerdict& verdict) const {
+  void judge_attempt(const PartitionCatalog& catalog, RemoteVerdict& verdict) const {
     const RemoteSegment& segment = verdict.segment;
     verdict.rule = rule_for_useless(segment);
     if (verdict.is_deleted()) return;
     const Offset from = std::max(segment.base_offset, log_.log_start);
-    if (log_.history.is_valid(segment) && !catalog_.first_missing(log_.history, from, next(segment.last_offset))) {
+    if (log_.history.is_valid(segment) && !catalog.first_missing(log_.history, from, next(segment.last_offset))) {
       verdict.rule = RemoteRule::abandoned_copy;
     } else {
       verdict.hold = RemoteHold::copying;
     }
-  }
-
-  void judge_finished(RemoteVerdict& verdict) {
-    const bool is_valid = log_.history.is_valid(verdict.segment);
-    verdict.rule = rule_for_useless(verdict.segment);
-    if (!verdict.is_deleted()) {
-      if (is_valid) {
-        apply_limits(verdict);
-      } else {
-        verdict.hold = RemoteHold::other_history;
-      }
-    }
-    if (is_valid && excess_) *excess_ -= verdict.segment.size;
   }
 
   void apply_limits(RemoteVerdict& verdict) {
@@ -132,7 +140,6 @@ class RemoteRetentionWalk {
 
   static constexpr TimestampMs kNever{INT64_MAX};
 
-  const PartitionCatalog& catalog_;
   const RetainedLog& log_;
   Offset log_start_;
   bool is_outdated_ = false;
@@ -152,24 +159,24 @@ storage::RetentionLimits total_limits_of(storage::LogConfig config) {
 RetentionPlan plan_retention(const PartitionCatalog& catalog, const RetainedLog& log, std::size_t max_deletions) {
   RemoteRetentionWalk walk(catalog, log);
   std::vector<RemoteVerdict> deletions;
-  const auto consider = [&](const RemoteSegment& segment) {
-    if (RemoteVerdict verdict = walk.judge(segment); verdict.is_deleted()) deletions.push_back(std::move(verdict));
+  const auto consider = [&](RemoteVerdict verdict) {
+    if (verdict.is_deleted()) deletions.push_back(std::move(verdict));
   };
   // The finished segments come first, so that deletions which keep failing cannot hold the log start back.
   if (!walk.is_outdated()) {
     catalog.visit_finished(Offset{0}, [&](const RemoteSegment& segment) {
-      if (deletions.size() < max_deletions) consider(segment);
+      if (deletions.size() < max_deletions) consider(walk.judge_finished(segment));
       return deletions.size() < max_deletions && !walk.has_kept_one();
     });
   }
   if (walk.has_kept_one() && deletions.empty() && walk.oldest_needed_epoch()) {
     catalog.visit_finished_before(*walk.oldest_needed_epoch(), [&](const RemoteSegment& segment) {
-      consider(segment);
+      consider(walk.judge_finished(segment));
       return deletions.size() < max_deletions;
     });
   }
   catalog.visit_unfinished([&](const RemoteSegment& segment) {
-    if (deletions.size() < max_deletions) consider(segment);
+    if (deletions.size() < max_deletions) consider(walk.judge_unfinished(catalog, segment));
     return deletions.size() < max_deletions;
   });
   return {walk.log_start(), std::move(deletions)};
@@ -179,9 +186,19 @@ void explain_retention(const PartitionCatalog& catalog, const RetainedLog& log,
                        const std::function<bool(const RemoteVerdict&)>& visit) {
   RemoteRetentionWalk walk(catalog, log);
   bool goes_on = true;
-  const auto judge = [&](const RemoteSegment& segment) { return goes_on = visit(walk.judge(segment)); };
-  catalog.visit_unfinished(judge);
-  if (goes_on) catalog.visit_finished(Offset{0}, judge);
+  catalog.visit_unfinished(
+      [&](const RemoteSegment& segment) { return goes_on = visit(walk.judge_unfinished(catalog, segment)); });
+  if (!goes_on) return;
+  catalog.visit_finished(Offset{0}, [&](const RemoteSegment& segment) { return visit(walk.judge_finished(segment)); });
+}
+
+Result<Offset> forecast_retention(const CatalogAccess& access, const RetainedLog& log,
+                                  const std::function<bool(const RemoteVerdict&)>& visit) {
+  std::optional<RemoteRetentionWalk> walk;
+  TRY(access([&](const PartitionCatalog& catalog) { walk.emplace(catalog, log); }));
+  const auto judge = [&](const RemoteSegment& segment) { return visit(walk->judge_finished(segment)); };
+  TRY(visit_finished_in_portions(access, judge));
+  return walk->log_start();
 }
 
 std::string describe_reason(const RemoteVerdict& verdict, const RetainedLog& log) {

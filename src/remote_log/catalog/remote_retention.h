@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/types.h"
+#include "remote_log/catalog/catalog_access.h"
 #include "remote_log/catalog/log_history.h"
 #include "remote_log/catalog/partition_catalog.h"
 #include "remote_log/remote_segment.h"
@@ -71,6 +72,8 @@ struct RemoteVerdict {
   std::optional<ByteCount> expires_after = {};
 
   bool is_deleted() const { return rule != RemoteRule::none; }
+  // Whether the limits delete no later segment either.
+  bool keeps_later_ones() const { return !is_deleted() && hold != RemoteHold::other_history; }
 };
 
 struct RetentionPlan {
@@ -84,6 +87,10 @@ RetentionPlan plan_retention(const PartitionCatalog& catalog, const RetainedLog&
 // Judges every segment until `visit` returns false: first the unfinished ones, and then the others by base offset.
 void explain_retention(const PartitionCatalog& catalog, const RetainedLog& log,
                        const std::function<bool(const RemoteVerdict&)>& visit);
+// The same for the finished segments of a catalog that others wait for: `visit` runs between short queries. Returns the
+// log start after the deletions that it has visited.
+Result<Offset> forecast_retention(const CatalogAccess& access, const RetainedLog& log,
+                                  const std::function<bool(const RemoteVerdict&)>& visit);
 
 // The reason as a clause, such as "its newest record is older than retention.ms=1000 (topic)".
 std::string describe_reason(const RemoteVerdict& verdict, const RetainedLog& log);

@@ -58,6 +58,30 @@ TEST_F(RemoteRetention, DeletesWhatIsOlderThanTheLimit) {
   EXPECT_EQ(plan(1), "start 100, 1 time");
 }
 
+TEST_F(RemoteRetention, AForecastAgreesWithThePlanAndJudgesBetweenShortQueries) {
+  for (std::int64_t base = 300; base < 3'300; ++base) catalog.copy(base, base);
+  log.history = test_history({{0, 0}}, 3'350);
+  log.limits.retention_bytes = {150};
+  bool is_in_query = false;
+  int queries = 0;
+  const CatalogAccess access = [&](const CatalogQuery& query) -> Result<void> {
+    ++queries;
+    is_in_query = true;
+    query(catalog);
+    is_in_query = false;
+    return {};
+  };
+  std::size_t deletions = 0;
+  const Result<Offset> start = forecast_retention(access, log, [&](const RemoteVerdict& verdict) {
+    EXPECT_FALSE(is_in_query);
+    if (verdict.is_deleted()) ++deletions;
+    return !verdict.keeps_later_ones();
+  });
+  EXPECT_EQ(start.value(), Offset{3'200});
+  EXPECT_EQ(deletions, plan_retention(catalog, log, 10'000).deletions.size());
+  EXPECT_GT(queries, 10);
+}
+
 TEST_F(RemoteRetention, AYoungSegmentKeepsExpiredOnesAfterIt) {
   RemoteSegment old = catalog.segment_of(300, 309);
   old.max_timestamp = {1};
