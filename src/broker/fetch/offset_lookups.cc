@@ -8,8 +8,8 @@
 #include "broker/replication/leader/list_offsets_extension.h"
 #include "broker/request_meter.h"
 #include "broker/storage_errors.h"
+#include "broker/tiering/log_views.h"
 #include "broker/tiering/reads/remote_reads.h"
-#include "storage/log/retention_outlook.h"
 #include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::broker {
@@ -52,6 +52,11 @@ void look_up_earliest(const Partition& partition, OffsetLookups::Entry& into) {
   into.offset = start.value;
   auto first = partition.log()->earliest_epoch();
   if (first && first->start_offset <= start) into.leader_epoch = first->epoch.value;
+}
+
+Offset expiring_end_of(const Partition& partition, const tiering::RemoteReads* remote_reads, TimestampMs now) {
+  const tiering::CatalogSource* catalogs = remote_reads != nullptr ? &remote_reads->catalogs() : nullptr;
+  return tiering::expiring_end_in_both_tiers(*partition.log(), partition.topic_id(), catalogs, now);
 }
 
 }  // namespace
@@ -148,7 +153,7 @@ ErrorCode OffsetLookups::look_up(const TopicPartition& name, const Query& asked,
       look_up_earliest(partition, into);
       return ErrorCode::NONE;
     case kExpiringEndTimestamp:
-      into.offset = storage::expiring_end_offset(*partition.log(), deps_.env.clock.now()).value;
+      into.offset = expiring_end_of(partition, deps_.remote_reads, deps_.env.clock.now()).value;
       return ErrorCode::NONE;
     case kEarliestLocal:
     case kLatestTiered:

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "broker/tiering/catalog_source.h"
 #include "storage/log/partition_log.h"
+#include "storage/log/retention_outlook.h"
 #include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::broker::tiering {
@@ -24,6 +26,18 @@ remote_log::RetainedLog retained_log_of(const storage::PartitionLog& log, Timest
           .now = now,
           .is_switched_off = config.is_tiering_switched_off(),
           .local_only_start = std::max(uploaded_end, log.tiering().local_start_offset())};
+}
+
+Offset expiring_end_in_both_tiers(const storage::PartitionLog& log, Uuid topic_id, const CatalogSource* catalogs,
+                                  TimestampMs now) {
+  const Offset local_end = storage::expiring_end_offset(log, now);
+  if (catalogs == nullptr || !log.config().remote_storage_enable) return local_end;
+  remote_log::RetainedLog retained = retained_log_of(log, now);
+  retained.limits = storage::expiring_limits(retained.limits);
+  const Result<Offset> remote_end = remote_log::forecast_retention(
+      catalogs->access_to({topic_id, log.partition()}), retained,
+      [](const remote_log::RemoteVerdict& verdict) { return !verdict.keeps_later_ones(); });
+  return remote_end ? std::max(local_end, *remote_end) : local_end;
 }
 
 }  // namespace cordwood::broker::tiering

@@ -12,8 +12,9 @@
 #include "broker/config.h"
 #include "broker/replication_health.h"
 #include "broker/share_state/partition_state.h"
+#include "broker/tiering/log_views.h"
+#include "broker/tiering/remote_log_manager.h"
 #include "node/metrics.h"
-#include "storage/log/retention_outlook.h"
 
 namespace cordwood::node {
 namespace {
@@ -49,6 +50,8 @@ BoundsTable partitions_with_positions(const broker::View& view, const broker::me
 
 void fill_from_local_replicas(const broker::View& view, const broker::metadata::Image& image, TimestampMs now,
                               BoundsTable& table) {
+  const broker::tiering::CatalogSource* catalogs =
+      view.remote_logs() != nullptr ? &view.remote_logs()->catalogs() : nullptr;
   for (auto& [topic, partitions] : table) {
     TopicPartition name{topic, PartitionId{0}};
     for (auto& [id, bounds] : partitions) {
@@ -58,7 +61,9 @@ void fill_from_local_replicas(const broker::View& view, const broker::metadata::
       if (!partition || state == nullptr || partition->check_replica(-1) != protocol::ErrorCode::NONE) continue;
       if (!partition->leadership().is_leader && !broker::is_in_sync(*state, view.config().node_id)) continue;
       const storage::PartitionLog& log = *partition->log();
-      bounds = LogBounds{log.log_start_offset(), storage::expiring_end_offset(log, now), log.high_watermark()};
+      const Offset expiring_end =
+          broker::tiering::expiring_end_in_both_tiers(log, partition->topic_id(), catalogs, now);
+      bounds = LogBounds{log.log_start_offset(), expiring_end, log.high_watermark()};
     }
   }
 }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <string>
 #include <tuple>
+#include <utility>
 #include <vector>
 
 #include "broker/broker_testing.h"
@@ -15,6 +16,7 @@
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/offset_commit.h"
 #include "storage/log/retention_outlook.h"
+#include "storage/log/tiering/log_tiering.h"
 #include "storage/segment/segment.h"
 
 namespace cordwood::node::group_lag_test {
@@ -25,6 +27,8 @@ using testing::Not;
 
 class GroupLagTest : public testing::Test {
  protected:
+  explicit GroupLagTest(broker::Config config = broker::TestBroker::test_config()) : broker_(std::move(config)) {}
+
   void commit(const std::string& group, const std::string& topic, std::int32_t partition, std::int64_t offset) {
     if (!broker_->image()->topic("__consumer_offsets")) broker_.create_topic("__consumer_offsets");
     protocol::OffsetCommitRequest request;
@@ -98,6 +102,37 @@ TEST_F(GroupLagTest, WarnsInTheLastTenthOfRetentionBytes) {
   EXPECT_EQ(only_lag(), std::tuple(4, 0, 0));
   add_segment();
   EXPECT_FALSE(log().retention_due(broker_.clock().now()).value());
+  EXPECT_EQ(only_lag(), std::tuple(6, 2, 0));
+}
+
+class TieredGroupLagTest : public GroupLagTest {
+ protected:
+  TieredGroupLagTest() : GroupLagTest(broker::TestBroker::tiered_config()) {}
+};
+
+TEST_F(TieredGroupLagTest, WarnsInTheLastTenthOfRemoteRetentionMs) {
+  broker_.create_topic("t", 1,
+                       {{"remote.storage.enable", "true"}, {"local.retention.bytes", "0"}, {"retention.ms", "10000"}});
+  add_segment();
+  broker_.advance({500});
+  add_segment();
+  commit("g", "t", 0, 1);
+  broker_.tier("t");
+  ASSERT_EQ(log().tiering().local_start_offset(), Offset{4});
+  EXPECT_EQ(only_lag({8'400}), std::tuple(3, 0, 0));
+  EXPECT_EQ(only_lag({8'600}), std::tuple(3, 1, 0));
+  EXPECT_EQ(only_lag({9'100}), std::tuple(3, 3, 0));
+}
+
+TEST_F(TieredGroupLagTest, WarnsInTheLastTenthOfRemoteRetentionBytes) {
+  broker_.create_topic(
+      "t", 1, {{"remote.storage.enable", "true"}, {"local.retention.bytes", "0"}, {"retention.bytes", "2300"}});
+  commit("g", "t", 0, 0);
+  add_segment();
+  add_segment();
+  broker_.tier("t");
+  EXPECT_EQ(only_lag(), std::tuple(4, 0, 0));
+  add_segment();
   EXPECT_EQ(only_lag(), std::tuple(6, 2, 0));
 }
 

@@ -16,12 +16,9 @@ enum class UnknownTimestamps { stop, read };
 
 Offset walk_expiring_segments(const PartitionLog& log, TimestampMs now, UnknownTimestamps unknown) {
   Offset end = log.log_start_offset();
-  RetentionLimits limits = RetentionLimits::of(log.config());
+  const RetentionLimits limits = expiring_limits(RetentionLimits::of(log.config()));
   const bool keeps_remote_copy = limits.is_local || (log.tiering().is_tiered() && !log.config().remote_storage_enable);
   if (!limits.deletes || keeps_remote_copy) return end;
-  // An unlimited -1 stays as it is.
-  limits.retention_ms.value -= limits.retention_ms.value / 10;
-  limits.retention_bytes.value -= limits.retention_bytes.value / 10;
 
   const Offset log_end = log.log_end_offset();
   const auto list = log.segment_list();
@@ -46,6 +43,13 @@ Offset walk_expiring_segments(const PartitionLog& log, TimestampMs now, UnknownT
 }
 
 }  // namespace
+
+RetentionLimits expiring_limits(RetentionLimits limits) {
+  // An unlimited -1 stays as it is.
+  limits.retention_ms.value -= limits.retention_ms.value / 10;
+  limits.retention_bytes.value -= limits.retention_bytes.value / 10;
+  return limits;
+}
 
 Offset expiring_end_offset(const PartitionLog& log, TimestampMs now) {
   return walk_expiring_segments(log, now, UnknownTimestamps::stop);

@@ -1,14 +1,18 @@
 // Tells which records of a log retention is about to delete, so that an alert can warn before a consumer loses them.
 //
-// A segment is expiring if retention.h's rule would delete it with nine tenths of retention.ms and retention.bytes.
-// Local retention of a tiered log loses no record, so it does not count.
-// Thread safety: safe for all threads.
+// A segment is expiring if retention.h's rule would delete it with the limits of expiring_limits(). Local retention of
+// a tiered log loses no record, so it does not count; broker/tiering/log_views.h adds remote retention. Thread safety:
+// safe for all threads.
 #pragma once
 
 #include "base/types.h"
 #include "storage/log/partition_log.h"
+#include "storage/log/retention.h"
 
 namespace cordwood::storage {
+
+// Returns nine tenths of retention.ms and retention.bytes.
+RetentionLimits expiring_limits(RetentionLimits limits);
 
 // Returns the offset after the last expiring segment, or the log start if there is none. It reads only memory, and
 // stops at a segment whose largest timestamp has not been read since the start.

@@ -205,6 +205,10 @@ const remote_log::RemoteReader& RemoteReads::reader() const {
   return parts_->reader;
 }
 
+const CatalogSource& RemoteReads::catalogs() const {
+  return parts_->catalogs;
+}
+
 const Clock& RemoteReads::clock() const {
   return parts_->env.clock;
 }

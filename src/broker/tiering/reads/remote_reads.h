@@ -54,6 +54,7 @@ class RemoteReads {
 
   // For a caller with threads of its own that may block, such as the inspector. It shares the broker's cache.
   const remote_log::RemoteReader& reader() const;
+  const CatalogSource& catalogs() const;
 
   // Completes a lookup by time, or without a `target` that of the largest timestamp. Search the local segments first,
   // and pass their result: a segment that retention deletes in between is then found remotely. `done` runs before this
