@@ -6,6 +6,7 @@
 
 #include "base/io_pool.h"
 #include "broker/replication/leader/list_offsets_extension.h"
+#include "broker/replication/special_offsets.h"
 #include "broker/request_meter.h"
 #include "broker/storage_errors.h"
 #include "broker/tiering/log_views.h"
@@ -17,12 +18,6 @@ namespace {
 
 using protocol::ErrorCode;
 
-constexpr std::int64_t kLatest = -1;
-constexpr std::int64_t kEarliest = -2;
-constexpr std::int64_t kMaxTimestamp = -3;
-constexpr std::int64_t kEarliestLocal = -4;
-constexpr std::int64_t kLatestTiered = -5;
-constexpr std::int64_t kEarliestPendingUpload = -6;
 constexpr std::int32_t kConsumerReplicaId = -1;
 constexpr std::int32_t kDebuggingReplicaId = -2;  // any replica serves it
 constexpr std::int16_t kOffsetNotAvailableFrom = 5;
@@ -31,17 +26,17 @@ constexpr std::int64_t kMaxPoolSearchBytes = 16 * MiB;
 
 bool timestamp_is_served(std::int64_t timestamp, std::int16_t version) {
   switch (timestamp) {
-    case kLatest:
-    case kEarliest:
+    case special_offsets::kLatest:
+    case special_offsets::kEarliest:
       return true;
-    case kMaxTimestamp:
-      return version >= 7;
-    case kEarliestLocal:
-      return version >= 8;
-    case kLatestTiered:
-      return version >= 9;
-    case kEarliestPendingUpload:
-      return version >= 11;
+    case special_offsets::kMaxTimestamp:
+      return version >= special_offsets::kMaxTimestampVersion;
+    case special_offsets::kEarliestLocal:
+      return version >= special_offsets::kEarliestLocalVersion;
+    case special_offsets::kLatestTiered:
+      return version >= special_offsets::kLatestTieredVersion;
+    case special_offsets::kEarliestPendingUpload:
+      return version >= special_offsets::kEarliestPendingUploadVersion;
     default:
       return timestamp >= 0;
   }
@@ -76,7 +71,8 @@ class OffsetLookups::DelayedRemoteSearches final : public DelayedOperation {
       const Search& search = lookups_->searches_[i];
       if (!search.needs_remote) continue;
       const std::int64_t timestamp = search.asked.timestamp;
-      const auto target = timestamp == kMaxTimestamp ? std::nullopt : std::optional(TimestampMs{timestamp});
+      const auto target =
+          timestamp == special_offsets::kMaxTimestamp ? std::nullopt : std::optional(TimestampMs{timestamp});
       auto done = [this, weak = weak_from_this(), i](const tiering::SearchOutcome& outcome) {
         if (const auto alive = weak.lock()) note(i, outcome);
       };
@@ -129,7 +125,7 @@ class OffsetLookups::DelayedRemoteSearches final : public DelayedOperation {
 };
 
 bool needs_log_search(std::int64_t timestamp) {
-  return timestamp >= 0 || timestamp == kMaxTimestamp;
+  return timestamp >= 0 || timestamp == special_offsets::kMaxTimestamp;
 }
 
 ErrorCode OffsetLookups::look_up(const TopicPartition& name, const Query& asked, Entry& into) {
@@ -144,20 +140,20 @@ ErrorCode OffsetLookups::look_up(const TopicPartition& name, const Query& asked,
   if (ErrorCode error = check_role(partition, asked); error != ErrorCode::NONE) return error;
 
   switch (asked.timestamp) {
-    case kLatest:
+    case special_offsets::kLatest:
       if (ErrorCode error = check_high_watermark(partition); error != ErrorCode::NONE) return error;
       into.offset = visible_end(partition).value;
       into.leader_epoch = partition.leadership().leader_epoch;
       return ErrorCode::NONE;
-    case kEarliest:
+    case special_offsets::kEarliest:
       look_up_earliest(partition, into);
       return ErrorCode::NONE;
     case kExpiringEndTimestamp:
       into.offset = expiring_end_of(partition, deps_.remote_reads, deps_.env.clock.now()).value;
       return ErrorCode::NONE;
-    case kEarliestLocal:
-    case kLatestTiered:
-    case kEarliestPendingUpload:
+    case special_offsets::kEarliestLocal:
+    case special_offsets::kLatestTiered:
+    case special_offsets::kEarliestPendingUpload:
       return look_up_tier_boundary(partition, asked.timestamp, into);
     default:
       searches_.push_back({located.partition, asked, into});
@@ -170,17 +166,17 @@ ErrorCode OffsetLookups::look_up_tier_boundary(const Partition& partition, std::
   const storage::PartitionLog& log = *partition.log();
   const storage::LogTiering& tiers = log.tiering();
   if (!tiers.is_tiered()) {
-    if (timestamp == kEarliestLocal) look_up_earliest(partition, into);
+    if (timestamp == special_offsets::kEarliestLocal) look_up_earliest(partition, into);
     return ErrorCode::NONE;
   }
-  if (timestamp == kEarliestLocal) {
+  if (timestamp == special_offsets::kEarliestLocal) {
     const Offset start = tiers.local_start_offset();
     into.offset = start.value;
     if (const std::optional<LeaderEpoch> epoch = tiers.epoch_of(start)) into.leader_epoch = epoch->value;
     return ErrorCode::NONE;
   }
   std::optional<Offset> offset = tiers.highest_remote_offset();
-  if (timestamp == kEarliestPendingUpload && (offset || !tiering::has_remote_only_records(log))) {
+  if (timestamp == special_offsets::kEarliestPendingUpload && (offset || !tiering::has_remote_only_records(log))) {
     offset = std::max(offset ? next(*offset) : Offset{0}, log.log_start_offset());
   }
   if (!offset) return ErrorCode::NONE;
@@ -202,7 +198,7 @@ void OffsetLookups::respond() {
 void OffsetLookups::search_on_pool(Search& search) const {
   const storage::PartitionLog& log = *search.partition->log();
   const ByteCount limit{kMaxPoolSearchBytes};
-  const Found record = search.asked.timestamp == kMaxTimestamp
+  const Found record = search.asked.timestamp == special_offsets::kMaxTimestamp
                            ? log.find_max_timestamp_within(limit)
                            : log.find_by_timestamp_within(TimestampMs{search.asked.timestamp}, limit);
   search.needs_worker = !record && record.error().code == Errc::limit;
@@ -212,8 +208,8 @@ void OffsetLookups::search_on_pool(Search& search) const {
 void OffsetLookups::search_on_worker(Search& search) const {
   const storage::PartitionLog& log = *search.partition->log();
   const std::int64_t timestamp = search.asked.timestamp;
-  end_local_search(
-      search, timestamp == kMaxTimestamp ? log.find_max_timestamp() : log.find_by_timestamp(TimestampMs{timestamp}));
+  end_local_search(search, timestamp == special_offsets::kMaxTimestamp ? log.find_max_timestamp()
+                                                                       : log.find_by_timestamp(TimestampMs{timestamp}));
 }
 
 void OffsetLookups::end_local_search(Search& search, const Found& record) const {

@@ -11,6 +11,7 @@
 #include "broker/tiering/metadata/local_shards.h"
 #include "broker/tiering/metadata/metadata_topic.h"
 #include "broker/tiering/metadata/remote_shards.h"
+#include "broker/tiering/on_demand_pool.h"
 #include "broker/tiering/reads/remote_reads.h"
 #include "broker/tiering/tasks/deleted_topic_sweeper.h"
 #include "broker/tiering/tasks/task_table.h"
@@ -53,8 +54,7 @@ struct RemoteLogManager::Parts {
       : env(deps.env),
         store(std::move(segment_store)),
         control(env.clock, runners.local),
-        disk(runners.local != nullptr ? std::make_unique<IoPool>(control.executor(), *runners.local)
-                                      : std::make_unique<IoPool>(control.executor(), kMaxTieringDiskThreads)),
+        disk(make_on_demand_pool(control.executor(), runners.local, kMaxTieringDiskThreads)),
         metrics(env.metrics),
         catalog(env.config.remote_log.metadata_topic_num_partitions),
         topic(env, control, deps.role, deps.topic_creator),
@@ -66,7 +66,8 @@ struct RemoteLogManager::Parts {
                      [this] { tasks.run_now(nullptr); }}),
         copiers(control, runners.store, env.config.remote_log.manager_copier_thread_pool_size),
         expirers(control, runners.store, env.config.remote_log.manager_expiration_thread_pool_size),
-        quota(env.config.remote_log),
+        quota(env.clock, env.config.remote_log.manager_copy_quota_window_num,
+              env.config.remote_log.manager_copy_quota_window_size_seconds),
         failures(env.clock, env.logger),
         context{env,     control,  *disk,   deps.logs,        deps.log_failures,
                 *store,  catalog,  metrics, stop.get_token(), catalog_log,
@@ -130,7 +131,7 @@ struct RemoteLogManager::Parts {
   CatalogLog catalog_log;
   StorePool copiers;
   StorePool expirers;
-  CopyQuota quota;
+  TransferQuota quota;
   FailureLog failures;
   const TaskContext context;
   TaskTable tasks;

@@ -6,18 +6,17 @@
 
 #include "base/text/strings.h"
 #include "broker/configs/config_providers.h"
+#include "remote_log/settings/plugin_properties.h"
 #include "security/java_options.h"
 
 namespace cordwood::offline {
 namespace {
 
-constexpr std::string_view kSystemEnableKey = "remote.log.storage.system.enable";
-
 // The other keys are left out, so that their placeholders need not be resolvable where the tool runs.
 std::vector<broker::Setting> keep_store_settings(std::vector<broker::Setting> settings) {
-  std::string plugin_prefix = "rsm.config.";
+  std::string plugin_prefix(remote_log::kDefaultPluginPrefix);
   for (const broker::Setting& setting : settings) {
-    if (setting.key == "remote.log.storage.manager.impl.prefix") plugin_prefix = java_trimmed(setting.value);
+    if (setting.key == remote_log::kPluginPrefixKey) plugin_prefix = java_trimmed(setting.value);
   }
   std::erase_if(settings, [&](const broker::Setting& setting) {
     return setting.key != remote_log::kRemoteStorageKey && !setting.key.starts_with("remote.log.") &&
@@ -33,7 +32,8 @@ bool enables_remote_storage(std::span<const broker::Setting> settings) {
   bool is_enabled = false;
   for (const broker::Setting& setting : settings) {
     if (setting.key == remote_log::kRemoteStorageKey) has_url = !java_trimmed(setting.value).empty();
-    if (setting.key == kSystemEnableKey) is_enabled = to_ascii_lower(java_trimmed(setting.value)) != "false";
+    if (setting.key == remote_log::kSystemEnableKey)
+      is_enabled = to_ascii_lower(java_trimmed(setting.value)) != "false";
   }
   return has_url || is_enabled;
 }

@@ -323,4 +323,17 @@ std::optional<LeaderEpoch> PartitionCatalog::newest_epoch() const {
   return state_->epoch_ends.rbegin()->first;
 }
 
+std::optional<storage::EpochEntry> PartitionCatalog::newest_entry_at(Offset offset, LeaderEpoch limit) const {
+  std::optional<storage::EpochEntry> newest;
+  visit_finished(offset, [&](const RemoteSegment& segment) {
+    if (segment.base_offset > offset) return false;
+    const auto later = std::ranges::upper_bound(segment.epochs, offset, {}, &storage::EpochEntry::start_offset);
+    if (later == segment.epochs.begin()) return true;
+    const storage::EpochEntry& entry = *(later - 1);
+    if (entry.epoch <= limit && (!newest || entry.epoch > newest->epoch)) newest = entry;
+    return true;
+  });
+  return newest;
+}
+
 }  // namespace cordwood::remote_log

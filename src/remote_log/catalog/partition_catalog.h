@@ -101,6 +101,8 @@ class PartitionCatalog {
   ByteCount valid_size(const LogHistory& history) const;
   // The newest epoch of any segment that has been finished.
   std::optional<LeaderEpoch> newest_epoch() const;
+  // The entry with the newest epoch up to `limit` that a finished segment has for `offset`.
+  std::optional<storage::EpochEntry> newest_entry_at(Offset offset, LeaderEpoch limit) const;
 
  private:
   struct State;

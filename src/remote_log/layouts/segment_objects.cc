@@ -3,12 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <cstdint>
 #include <iterator>
 #include <map>
 #include <tuple>
 #include <utility>
+
+#include "storage/text_number.h"
 
 namespace cordwood::remote_log {
 namespace {
@@ -17,10 +18,8 @@ constexpr std::size_t kUuidTextSize = 22;
 
 template <class Number>
 std::optional<Number> parse_key_number(std::string_view digits) {
-  Number value = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto [stop, failure] = std::from_chars(digits.data(), end, value);
-  return failure == std::errc() && stop == end && value >= 0 ? std::optional(value) : std::nullopt;
+  const std::optional<Number> value = storage::parse_number<Number>(digits);
+  return value >= 0 ? value : std::nullopt;
 }
 
 // The result has no objects yet.

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <charconv>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -18,6 +17,7 @@
 #include "remote_log/s3/credential_chain.h"
 #include "remote_log/s3/s3_client.h"
 #include "remote_log/s3/s3_writer.h"
+#include "storage/text_number.h"
 
 namespace cordwood::remote_log {
 namespace s3 {
@@ -29,9 +29,8 @@ constexpr std::size_t kMaxListPageBytes = 8 * MiB;
 constexpr std::size_t kResponseOverheadBytes = 128 * KiB;
 
 std::optional<std::int64_t> parse_s3_size(std::string_view text) {
-  std::int64_t size = 0;
-  const auto [stop, failure] = std::from_chars(text.begin(), text.end(), size);
-  return failure == std::errc() && stop == text.end() && size >= 0 ? std::optional(size) : std::nullopt;
+  const std::optional<std::int64_t> size = storage::parse_number<std::int64_t>(text);
+  return size >= 0 ? size : std::nullopt;
 }
 
 // The response must hold the requested bytes, and may stop early only at the end of the object.

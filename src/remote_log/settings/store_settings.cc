@@ -12,9 +12,7 @@
 namespace cordwood::remote_log {
 namespace {
 
-constexpr std::string_view kSystemEnableKey = "remote.log.storage.system.enable";
 constexpr std::string_view kPluginClassKey = "remote.log.storage.manager.class.name";
-constexpr std::string_view kPluginPrefixKey = "remote.log.storage.manager.impl.prefix";
 constexpr std::string_view kMetadataManagerClassKey = "remote.log.metadata.manager.class.name";
 constexpr std::string_view kTopicBasedManagerClass =
     "org.apache.kafka.server.log.remote.metadata.storage.TopicBasedRemoteLogMetadataManager";

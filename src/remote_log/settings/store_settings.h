@@ -22,6 +22,8 @@
 namespace cordwood::remote_log {
 
 inline constexpr std::string_view kRemoteStorageKey = "cordwood.remote.storage";
+inline constexpr const char* kSystemEnableKey = "remote.log.storage.system.enable";
+inline constexpr const char* kPluginPrefixKey = "remote.log.storage.manager.impl.prefix";
 inline constexpr std::string_view kLocalTieredStorageClass =
     "org.apache.kafka.server.log.remote.storage.LocalTieredStorage";
 inline constexpr std::string_view kAivenPluginClass = "io.aiven.kafka.tieredstorage.RemoteStorageManager";

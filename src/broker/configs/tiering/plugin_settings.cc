@@ -13,8 +13,6 @@ namespace {
 
 using PluginProperties = std::map<std::string, std::string>;
 
-constexpr const char* kRemoteSystemEnableKey = "remote.log.storage.system.enable";
-constexpr const char* kStorePrefixKey = "remote.log.storage.manager.impl.prefix";
 constexpr const char* kMetadataPrefixKey = "remote.log.metadata.manager.impl.prefix";
 constexpr const char* kMetadataReplicasName = "topic.replication.factor";
 constexpr const char* kMetadataMinIsrName = "topic.min.isr";
@@ -82,12 +80,12 @@ Result<void> read_metadata_manager_key(Config& config, const std::string& key, c
 }  // namespace
 
 bool is_tiering_plugin_key(const PluginProperties& given, std::string_view key) {
-  return find_broker_key(key) == nullptr && (key.starts_with(plugin_prefix(given, kStorePrefixKey)) ||
+  return find_broker_key(key) == nullptr && (key.starts_with(plugin_prefix(given, remote_log::kPluginPrefixKey)) ||
                                              key.starts_with(plugin_prefix(given, kMetadataPrefixKey)));
 }
 
 bool is_used_plugin_key(const PluginProperties& given, std::string_view key) {
-  const bool is_wanted = equals_ignoring_case(plugin_text(given, kRemoteSystemEnableKey), "true") ||
+  const bool is_wanted = equals_ignoring_case(plugin_text(given, remote_log::kSystemEnableKey), "true") ||
                          !plugin_text(given, std::string(remote_log::kRemoteStorageKey)).empty();
   return is_wanted && is_tiering_plugin_key(given, key);
 }
@@ -109,7 +107,7 @@ Result<void> finish_remote_log_config(Config& config, Logger& logger) {
   for (const std::string& warning : store->warnings) logger.warn("{}", warning);
   config.remote_log.is_enabled = true;
   // Clients learn from this key whether topics can be tiered.
-  config.given.try_emplace(kRemoteSystemEnableKey, "true");
+  config.given.try_emplace(remote_log::kSystemEnableKey, "true");
   return {};
 }
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <iterator>
 #include <optional>
 #include <string>
 #include <vector>
@@ -28,9 +27,8 @@ std::optional<Offset> find_contradicted_boundary(const PartitionCatalog& catalog
     for (const Offset offset : {entry.start_offset - OffsetDelta{1}, entry.start_offset}) {
       const std::optional<LeaderEpoch> epoch = history.epoch_of(offset);
       if (offset < log_start) continue;
-      const bool is_contradicted = epoch
-                                       ? !catalog.find(*epoch, offset) && newest_epoch_at(catalog, offset, {INT32_MAX})
-                                       : catalog.find(entry.epoch, offset).has_value();
+      const bool is_contradicted = epoch ? !catalog.find(*epoch, offset) && catalog.newest_entry_at(offset, {INT32_MAX})
+                                         : catalog.find(entry.epoch, offset).has_value();
       if (is_contradicted) return offset;
     }
   }
@@ -38,19 +36,6 @@ std::optional<Offset> find_contradicted_boundary(const PartitionCatalog& catalog
 }
 
 }  // namespace
-
-std::optional<LeaderEpoch> newest_epoch_at(const PartitionCatalog& catalog, Offset offset, LeaderEpoch limit) {
-  std::optional<LeaderEpoch> newest;
-  catalog.visit_finished(offset, [&](const RemoteSegment& segment) {
-    if (segment.base_offset > offset) return false;
-    const auto after = std::ranges::upper_bound(segment.epochs, offset, {}, &storage::EpochEntry::start_offset);
-    if (after != segment.epochs.begin() && std::prev(after)->epoch <= limit) {
-      newest = std::max(newest.value_or(LeaderEpoch{0}), std::prev(after)->epoch);
-    }
-    return true;
-  });
-  return newest;
-}
 
 Result<RemoteStart> StoredPartition::start_at(Offset next_offset, LeaderEpoch last_epoch, Offset log_start) {
   LogHistory history = TRY(read_history(next_offset, last_epoch, log_start));

@@ -3,7 +3,6 @@
 // Thread safety: one thread, which may wait for the store.
 #pragma once
 
-#include <optional>
 #include <stop_token>
 #include <utility>
 
@@ -34,9 +33,5 @@ class StoredPartition final : public RemotePartition {
   const remote_log::RemoteReader& reader_;
   const std::stop_token stop_;
 };
-
-// The newest epoch up to `limit` in which a finished segment holds `offset`.
-std::optional<LeaderEpoch> newest_epoch_at(const remote_log::PartitionCatalog& catalog, Offset offset,
-                                           LeaderEpoch limit);
 
 }  // namespace cordwood::broker::tiering

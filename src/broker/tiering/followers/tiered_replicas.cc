@@ -12,6 +12,7 @@
 #include "base/io_pool.h"
 #include "broker/tiering/followers/local_log_check.h"
 #include "broker/tiering/followers/stored_partition.h"
+#include "broker/tiering/on_demand_pool.h"
 
 namespace cordwood::broker::tiering {
 
@@ -21,11 +22,9 @@ struct TieredReplicas::Parts {
         check(
             deps.logs, tier, [this](const remote_log::TopicIdPartition& partition) { return open(partition); },
             deps.env.logger),
-        pool(deps.runner != nullptr
-                 ? std::make_unique<IoPool>(deps.env.timers, *deps.runner)
-                 : std::make_unique<IoPool>(deps.env.timers,
-                                            static_cast<std::size_t>(std::max(
-                                                deps.env.config.remote_log.manager_follower_thread_pool_size, 1)))) {}
+        pool(make_on_demand_pool(
+            deps.env.timers, deps.runner,
+            static_cast<std::size_t>(deps.env.config.remote_log.manager_follower_thread_pool_size))) {}
 
   std::unique_ptr<RemotePartition> open(const remote_log::TopicIdPartition& partition) const {
     return std::make_unique<StoredPartition>(deps.catalogs.access_to(partition), deps.store, deps.reader,
@@ -93,11 +92,10 @@ Result<Offset> TieredReplicas::copied_end(const remote_log::TopicIdPartition& pa
 
 Result<LeaderEpoch> TieredReplicas::epoch_at(const remote_log::TopicIdPartition& partition, Offset offset,
                                              LeaderEpoch limit) const {
-  std::optional<LeaderEpoch> epoch;
-  TRY(parts_->query(partition, [&](const remote_log::PartitionCatalog& catalog) {
-    epoch = newest_epoch_at(catalog, offset, limit);
-  }));
-  if (epoch) return *epoch;
+  std::optional<storage::EpochEntry> entry;
+  TRY(parts_->query(
+      partition, [&](const remote_log::PartitionCatalog& catalog) { entry = catalog.newest_entry_at(offset, limit); }));
+  if (entry) return entry->epoch;
   return Error{Errc::out_of_range, fmt::format("no remote segment holds offset {}", offset)};
 }
 

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/tiering/on_demand_pool.h"
+
 namespace cordwood::broker::tiering {
 namespace {
 
@@ -13,9 +15,7 @@ constexpr std::size_t kMaxRemoteReaderThreads = 256;
 }  // namespace
 
 ReaderPool::ReaderPool(Executor& timers, Executor* runner, metrics::Gauge& waiting)
-    : waiting_gauge_(waiting),
-      threads_(runner != nullptr ? std::make_unique<IoPool>(timers, *runner)
-                                 : std::make_unique<IoPool>(timers, kMaxRemoteReaderThreads)) {}
+    : waiting_gauge_(waiting), threads_(make_on_demand_pool(timers, runner, kMaxRemoteReaderThreads)) {}
 
 void ReaderPool::set_threads(std::size_t threads) {
   const MutexLock lock(mu_);

@@ -8,11 +8,12 @@
 #include <utility>
 
 #include "broker/replication/partition.h"
-#include "broker/security/quotas/rates.h"
+#include "broker/tiering/on_demand_pool.h"
 #include "broker/tiering/reads/kept_reads.h"
 #include "broker/tiering/reads/read_failures.h"
 #include "broker/tiering/reads/reader_pool.h"
 #include "broker/tiering/reads/tiered_log.h"
+#include "broker/tiering/transfer_quota.h"
 #include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::broker::tiering {
@@ -58,34 +59,6 @@ struct RemoteReadMetrics {
   metrics::Gauge& pending;
 };
 
-// remote.log.manager.fetch.max.bytes.per.second (KIP-956).
-class RemoteFetchQuota {
- public:
-  RemoteFetchQuota(const RemoteLogConfig& config, const Clock& clock)
-      : clock_(clock),
-        windows_{config.manager_fetch_quota_window_num,
-                 {config.manager_fetch_quota_window_size_seconds * std::int64_t{1000}}} {}
-
-  void set_limit(std::int64_t bytes_per_second) { bytes_per_second_.store(bytes_per_second); }
-
-  bool is_exceeded() {
-    const MutexLock lock(mu_);
-    return rate_.pause(windows_, static_cast<double>(bytes_per_second_.load()), clock_.monotonic()).value > 0;
-  }
-
-  void record(ByteCount bytes) {
-    const MutexLock lock(mu_);
-    rate_.record(windows_, static_cast<double>(bytes.value), clock_.monotonic());
-  }
-
- private:
-  const Clock& clock_;
-  const QuotaWindows windows_;
-  std::atomic<std::int64_t> bytes_per_second_ = INT64_MAX;
-  Mutex mu_;
-  SampledRate rate_ GUARDED_BY(mu_);
-};
-
 }  // namespace
 
 struct RemoteReads::Parts : std::enable_shared_from_this<Parts> {
@@ -94,10 +67,10 @@ struct RemoteReads::Parts : std::enable_shared_from_this<Parts> {
       : env(environment),
         catalogs(source),
         metrics(env.metrics),
-        quota(env.config.remote_log, env.clock),
+        quota(env.clock, env.config.remote_log.manager_fetch_quota_window_num,
+              env.config.remote_log.manager_fetch_quota_window_size_seconds),
         failures(env.clock, env.logger),
-        read_ahead(runner != nullptr ? std::make_unique<IoPool>(env.timers, *runner)
-                                     : std::make_unique<IoPool>(env.timers, kReadAheadThreads)),
+        read_ahead(make_on_demand_pool(env.timers, runner, kReadAheadThreads)),
         reader(store, env.clock, {.memory = env.memory.remote_reads(), .read_ahead = read_ahead.get()}),
         pool(env.timers, runner, metrics.pending) {}
 
@@ -113,7 +86,7 @@ struct RemoteReads::Parts : std::enable_shared_from_this<Parts> {
   const ServiceEnvironment& env;
   const CatalogSource& catalogs;
   RemoteReadMetrics metrics;
-  RemoteFetchQuota quota;
+  TransferQuota quota;
   ReadFailureLog failures;
   std::stop_source stopping;
   std::atomic<DurationMs> fetch_max_wait;
@@ -140,7 +113,7 @@ RemoteRecords RemoteReads::Parts::read(const Partition& partition, const storage
     return {is_deleted ? ErrorCode::OFFSET_OUT_OF_RANGE : report(partition, result.error())};
   }
   metrics.bytes.add(0, static_cast<std::uint64_t>(result->range.size.value));
-  quota.record(result->range.size);
+  quota.charge(result->range.size);
   return {ErrorCode::NONE, *std::move(result)};
 }
 
@@ -225,7 +198,7 @@ std::shared_ptr<RemoteRead> RemoteReads::start_read(const std::shared_ptr<Partit
                                                     const RemoteReadKey& key, ByteCount max_bytes) {
   Parts& parts = *parts_;
   if (std::shared_ptr<RemoteRead> known = parts.kept.find(key, max_bytes)) return known;
-  if (parts.quota.is_exceeded()) {
+  if (parts.quota.pause() > DurationMs{0}) {
     parts.metrics.count(ReadDeferral::quota);
     return nullptr;
   }

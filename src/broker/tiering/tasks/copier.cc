@@ -105,8 +105,10 @@ void Copier::on_due(const Result<std::optional<DueSegment>>& due) {
 
 void Copier::prepare(const DueSegment& due, const StorePool::Slot& slot) {
   if (is_cancelled() || !replica_->log().config().uploads_segments()) return finish();
-  const DurationMs pause = context().quota.try_charge(due.candidate.size, context().env.clock.monotonic());
+  const DurationMs pause = context().quota.pause();
   if (pause > DurationMs{0}) return finish_and_resume_after(std::min(pause, kMaxQuotaPause));
+  // As in Kafka, a segment is charged in full before its upload.
+  context().quota.charge(due.candidate.size);
   context().metrics.copy_requests.add(0);
   const auto close = [this, due, is_known = last_copied_.has_value()]() -> Result<storage::ClosedSegment> {
     if (!is_known) TRY(require_earlier_copies());

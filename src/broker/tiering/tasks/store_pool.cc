@@ -1,5 +1,7 @@
 #include "broker/tiering/tasks/store_pool.h"
 
+#include "broker/tiering/on_demand_pool.h"
+
 namespace cordwood::broker::tiering {
 namespace {
 
@@ -9,8 +11,7 @@ constexpr std::size_t kMaxStoreThreads = 1024;
 
 StorePool::StorePool(const ControlThread& control, Executor* runner, std::int32_t size)
     : control_(control),
-      threads_(runner != nullptr ? std::make_unique<IoPool>(control.executor(), *runner)
-                                 : std::make_unique<IoPool>(control.executor(), kMaxStoreThreads)),
+      threads_(make_on_demand_pool(control.executor(), runner, kMaxStoreThreads)),
       size_(static_cast<std::size_t>(size)) {}
 
 void StorePool::resize(std::int32_t size) {

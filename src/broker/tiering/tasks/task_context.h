@@ -5,14 +5,15 @@
 
 #include "base/io_pool.h"
 #include "broker/common/service_environment.h"
+#include "broker/config.h"
 #include "broker/replication/log_failures.h"
 #include "broker/tiering/control_thread.h"
 #include "broker/tiering/failure_log.h"
 #include "broker/tiering/metadata/catalog_log.h"
 #include "broker/tiering/metadata/replayed_catalog.h"
-#include "broker/tiering/tasks/copy_quota.h"
 #include "broker/tiering/tasks/store_pool.h"
 #include "broker/tiering/tiering_metrics.h"
+#include "broker/tiering/transfer_quota.h"
 #include "remote_log/layouts/segment_store.h"
 #include "remote_log/shared_store_mark.h"
 #include "storage/manager/log_manager.h"
@@ -34,7 +35,7 @@ struct TaskContext {
   CatalogLog& catalog_log;
   StorePool& copiers;
   StorePool& expirers;
-  CopyQuota& quota;
+  TransferQuota& quota;
   FailureLog& failures;
 
   remote_log::SharedStoreMark shared_store;
