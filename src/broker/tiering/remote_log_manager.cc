@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "broker/dynamic_settings.h"
-#include "broker/tiering/followers/tiered_replicas.h"
+#include "broker/tiering/followers/stored_tier.h"
 #include "broker/tiering/metadata/catalog_log.h"
 #include "broker/tiering/metadata/local_shards.h"
 #include "broker/tiering/metadata/metadata_topic.h"
@@ -137,7 +137,7 @@ struct RemoteLogManager::Parts {
   TaskTable tasks;
   const std::shared_ptr<DeletedTopicSweeper> sweeper;
   RemoteReads reads;
-  TieredReplicas replicas;
+  StoredTier replicas;
   bool is_started = false;
 };
 

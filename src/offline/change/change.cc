@@ -20,7 +20,7 @@
 #include "offline/change/inspector_client.h"
 #include "offline/opened_logs.h"
 #include "offline/remote/offline_retention.h"
-#include "offline/remote/remote_tier.h"
+#include "offline/remote/offline_tier.h"
 #include "offline/replica/member_logs.h"
 #include "storage/check/partition_check.h"
 #include "storage/cleaner/cleanable.h"
@@ -394,7 +394,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
     session.err.flush();
   }
   std::int64_t untouched = 0;
-  const RemoteTier tier = command == "retain" ? RemoteTier::read(files, data) : RemoteTier();
+  const OfflineTier tier = command == "retain" ? OfflineTier::read(files, data) : OfflineTier();
   const ChangeOpenLog change_log = [&](const storage::LogEnvironment& environment, storage::PartitionLog& log,
                                        const PartitionOnDisk& partition) {
     if (const TieredLog* tiered = tier.log_in(partition.directory)) {

@@ -84,7 +84,7 @@ struct Explaining {
   const DataDirectory& data;
   TimestampMs now;
   bool json = false;
-  const RemoteTier& tier;
+  const OfflineTier& tier;
 
   // Absent unless the log is tiered.
   std::optional<TierExplanation> tiers_of(const storage::PartitionLog& log) const {
@@ -495,8 +495,8 @@ Result<int> explain_directory(const Options& options, Session& outer) {
   const ReadChoice choice = TRY(choose_to_read(data, choices));
   // Without the file, nothing says that the broker lacks a store.
   if (!*config || options.has("remote-storage")) data.config.remote_log.is_enabled = true;
-  const RemoteTier tier = what == "lookup" ? TRY(RemoteTier::open(options, outer, "explain", data))
-                                           : RemoteTier::read(outer.files, data);
+  const OfflineTier tier = what == "lookup" ? TRY(OfflineTier::open(options, outer, "explain", data))
+                                           : OfflineTier::read(outer.files, data);
   const Explaining explaining{session, data, clock.now(), options.has("json"), tier};
   for (const PartitionOnDisk* skipped : choice.skipped) {
     session.err.print("cordwood explain: {}\n", describe_skipped(*skipped));

@@ -461,7 +461,7 @@ class Repair {
     if (place.membership.is_member()) health = TRY(storage::read_replica_health(fs_, directory));
     if (context.gapless_from) context.gapless_from = std::max(*context.gapless_from, health.sparse_below);
     const io::Path original = io::join(place.original, io::file_name(directory));
-    const RemoteTier* tier = tier_of(tiers_, original);
+    const OfflineTier* tier = tier_of(tiers_, original);
     context.is_tiered = tier != nullptr;
     PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
     ++totals_.checked_partitions;
@@ -594,7 +594,7 @@ class Repair {
     settings.config = data.config_of(plan.partition.topic);
     // The metadata may be in another directory.
     const io::Path original = io::join(place.original, io::file_name(directory));
-    if (const RemoteTier* tier = tier_of(tiers_, original)) {
+    if (const OfflineTier* tier = tier_of(tiers_, original)) {
       settings.config.remote_storage_enable = true;
       settings.earlier_epochs = tier->log_in(original)->epochs;
     }

@@ -47,7 +47,7 @@ Result<ChosenPartitions> open_chosen(cli::Session& session, std::string_view com
     if (warning) session.err.print("cordwood {}: {}\n", command, *warning);
   }
   if (std::ranges::none_of(chosen.partitions, &PartitionOnDisk::is_tiered)) return chosen;
-  chosen.tier = TRY(RemoteTier::open(options, session, command, chosen.data));
+  chosen.tier = TRY(OfflineTier::open(options, session, command, chosen.data));
   chosen.tier.add_parts_to(chosen.data);
   for (const PartitionOnDisk* partition : chosen.partitions) {
     const TieredLog* log = chosen.tier.log_in(partition->directory);

@@ -18,7 +18,7 @@
 #include "datadir/rendering.h"
 #include "datadir/unserved_partitions.h"
 #include "offline/progress.h"
-#include "offline/remote/remote_tier.h"
+#include "offline/remote/offline_tier.h"
 #include "offline/remote/store_option.h"
 #include "storage/cleaner/key_hash.h"
 
@@ -296,8 +296,8 @@ Result<void> add_diff_side(Session& session, const DataDirectory& data, ReadChoi
 }
 
 // Replicas of a tiered log keep different parts of it on their disks, which is no difference between the logs.
-void skip_remote_offsets(Session& session, const DiffKey& key, DiffPair& pair, const RemoteTier& tier_a,
-                         const RemoteTier& tier_b) {
+void skip_remote_offsets(Session& session, const DiffKey& key, DiffPair& pair, const OfflineTier& tier_a,
+                         const OfflineTier& tier_b) {
   const TieredLog* a = tier_a.log_in(pair.first->directory);
   const TieredLog* b = tier_b.log_in(pair.second->directory);
   if (a == nullptr && b == nullptr) return;
@@ -320,8 +320,8 @@ Result<int> diff_directories(const Options& options, Session& session) {
   std::map<DiffKey, DiffPair> pairs;
   DataDirectory a = TRY(open_data_directory(session.files, options.words()[0]));
   DataDirectory b = TRY(open_data_directory(session.files, options.words()[1]));
-  const RemoteTier tier_a = TRY(RemoteTier::open(options, session, "diff", a));
-  const RemoteTier tier_b = TRY(RemoteTier::open(options, session, "diff", b));
+  const OfflineTier tier_a = TRY(OfflineTier::open(options, session, "diff", a));
+  const OfflineTier tier_b = TRY(OfflineTier::open(options, session, "diff", b));
   tier_a.add_parts_to(a);
   tier_b.add_parts_to(b);
   for (const DataDirectory* side : {&a, &b}) {

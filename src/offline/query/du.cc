@@ -9,7 +9,7 @@
 #include "datadir/data_directory.h"
 #include "datadir/rendering.h"
 #include "datadir/volume_entries.h"
-#include "offline/remote/remote_tier.h"
+#include "offline/remote/offline_tier.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -114,7 +114,7 @@ ByteCount du_beside(io::FileSystem& fs, const io::Path& log_dir, std::vector<std
 }
 
 // Replicas share their remote segments, so each partition is counted once.
-Result<std::map<io::Path, DuSizes>> du_remote(const RemoteTier& tier, std::vector<std::string>& warnings) {
+Result<std::map<io::Path, DuSizes>> du_remote(const OfflineTier& tier, std::vector<std::string>& warnings) {
   std::map<remote_log::TopicIdPartition, ByteCount> stored;
   if (const ReadOnlyStore* store = tier.store()) {
     for (const remote_log::ListedSegment& segment : TRY(store->segments().list(std::nullopt, store->stop()))) {
@@ -142,7 +142,7 @@ Result<std::map<io::Path, DuSizes>> du_remote(const RemoteTier& tier, std::vecto
 
 Result<int> du_directory(const Options& options, Session& session) {
   DataDirectory data = TRY(open_data_directory(session.files, options.words().front()));
-  const RemoteTier tier = TRY(RemoteTier::open(options, session, "du", data));
+  const OfflineTier tier = TRY(OfflineTier::open(options, session, "du", data));
   std::map<io::Path, DuSizes> remote = TRY(du_remote(tier, data.warnings));
   std::map<std::string, DuSizes> by_name;
   DuSizes all;

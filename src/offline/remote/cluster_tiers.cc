@@ -24,13 +24,13 @@ Result<std::vector<ClusterTier>> open_cluster_tiers(const cli::Options& options,
         session.files, directories, config_files.empty() ? std::nullopt : std::optional(config_files.back()));
     if (!data && !config_files.empty()) data = open_data_directories(session.files, directories);
     if (!data) continue;
-    RemoteTier tier = TRY(RemoteTier::open(options, session, command, *data));
+    OfflineTier tier = TRY(OfflineTier::open(options, session, command, *data));
     if (tier.is_used()) clusters.push_back({*std::move(data), std::move(tier)});
   }
   return clusters;
 }
 
-const RemoteTier* tier_of(std::span<const ClusterTier> clusters, const io::Path& directory) {
+const OfflineTier* tier_of(std::span<const ClusterTier> clusters, const io::Path& directory) {
   for (const ClusterTier& cluster : clusters) {
     if (cluster.tier.log_in(directory) != nullptr) return &cluster.tier;
   }

@@ -8,21 +8,21 @@
 #include <vector>
 
 #include "base/result.h"
-#include "offline/remote/remote_tier.h"
+#include "offline/remote/offline_tier.h"
 
 namespace cordwood::offline {
 
 struct ClusterTier {
   DataDirectory data;
-  RemoteTier tier;
+  OfflineTier tier;
 };
 
 // `log_dirs` may repeat. One that cannot be opened is left out, because the command reports it. Only clusters that use
-// tiered storage are returned. Errors: those of RemoteTier::open().
+// tiered storage are returned. Errors: those of OfflineTier::open().
 Result<std::vector<ClusterTier>> open_cluster_tiers(const cli::Options& options, cli::Session& session,
                                                     std::string_view command, std::span<const io::Path> log_dirs);
 
 // Returns null unless the partition in `directory` is tiered.
-const RemoteTier* tier_of(std::span<const ClusterTier> clusters, const io::Path& directory);
+const OfflineTier* tier_of(std::span<const ClusterTier> clusters, const io::Path& directory);
 
 }  // namespace cordwood::offline

@@ -8,7 +8,7 @@
 
 #include "base/result.h"
 #include "command/session.h"
-#include "offline/remote/remote_tier.h"
+#include "offline/remote/offline_tier.h"
 #include "record/batch.h"
 #include "storage/index/lookup_trace.h"
 #include "storage/log/partition_log.h"
@@ -17,7 +17,7 @@ namespace cordwood::offline {
 
 struct TierExplanation {
   cli::Session& session;
-  const RemoteTier& tier;
+  const OfflineTier& tier;
   const TieredLog& files;
   const storage::PartitionLog& log;
   TimestampMs now;

@@ -12,14 +12,14 @@
 #include "command/session.h"
 #include "offline/check/partition_repair.h"
 #include "offline/check/repair_report.h"
-#include "offline/remote/remote_tier.h"
+#include "offline/remote/offline_tier.h"
 
 namespace cordwood::offline {
 
 struct RemoteRepairJob {
   cli::Session& session;
   RepairReport& report;
-  const RemoteTier& tier;
+  const OfflineTier& tier;
   const TieredLog& log;
   const storage::CheckContext& context;
   bool is_dry_run = false;  // the changes stay in memory

@@ -244,7 +244,7 @@ class RemoteVerification {
 
   cli::Session& session_;
   const DataDirectory& data_;
-  const RemoteTier& tier_;
+  const OfflineTier& tier_;
   const RemoteCheckRequest& request_;
   RemoteCheckTotals& totals_;
   std::set<TopicIdPartition> partitions_;

@@ -7,9 +7,9 @@
 namespace cordwood::remote_log {
 namespace {
 
-class ReadOnlyStore final : public ObjectStore {
+class ReadOnlyObjects final : public ObjectStore {
  public:
-  explicit ReadOnlyStore(std::shared_ptr<ObjectStore> inner) : inner_(std::move(inner)) {}
+  explicit ReadOnlyObjects(std::shared_ptr<ObjectStore> inner) : inner_(std::move(inner)) {}
 
   std::string location() const override { return inner_->location(); }
   Result<std::unique_ptr<ObjectWriter>> create(const std::string& key, ByteCount /*size_hint*/,
@@ -40,7 +40,7 @@ class ReadOnlyStore final : public ObjectStore {
 }  // namespace
 
 std::unique_ptr<ObjectStore> make_read_only(std::shared_ptr<ObjectStore> store) {
-  return std::make_unique<ReadOnlyStore>(std::move(store));
+  return std::make_unique<ReadOnlyObjects>(std::move(store));
 }
 
 }  // namespace cordwood::remote_log

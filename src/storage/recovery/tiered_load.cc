@@ -26,7 +26,8 @@ Result<std::optional<std::vector<EpochEntry>>> read_remote_epoch_file(io::FileSy
 }
 
 // Returns whether the epochs of `log` cover its remote records afterwards.
-Result<bool> recover_remote_epochs(io::FileSystem& fs, const io::Path& directory, EpochSource source, LoadedLog& log) {
+Result<bool> restore_epochs_from_copy(io::FileSystem& fs, const io::Path& directory, EpochSource source,
+                                      LoadedLog& log) {
   const std::optional<std::vector<EpochEntry>> copy = TRY(read_remote_epoch_file(fs, directory));
   if (copy && copy->empty()) return false;  // An earlier load has found them lost.
   if (source == EpochSource::file) return true;
@@ -44,7 +45,7 @@ Result<void> find_tiered_start(const LogEnvironment& environment, const io::Path
   const Offset first_base = log.segments.front()->base_offset();
   log.log_start = options.log_start_checkpoint;
   if (log.log_start < first_base) {
-    const bool has_epochs = TRY(recover_remote_epochs(fs, directory, source, log));
+    const bool has_epochs = TRY(restore_epochs_from_copy(fs, directory, source, log));
     const std::optional<EpochEntry> earliest = log.epochs.earliest();
     const Offset first_epoch_start = earliest ? std::min(earliest->start_offset, first_base) : first_base;
     if (has_epochs) log.log_start = std::max(log.log_start, first_epoch_start);

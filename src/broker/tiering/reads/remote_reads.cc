@@ -12,7 +12,7 @@
 #include "broker/tiering/reads/kept_reads.h"
 #include "broker/tiering/reads/read_failures.h"
 #include "broker/tiering/reads/reader_pool.h"
-#include "broker/tiering/reads/tiered_log.h"
+#include "broker/tiering/reads/replica_reader.h"
 #include "broker/tiering/transfer_quota.h"
 #include "storage/log/tiering/log_tiering.h"
 
@@ -74,7 +74,9 @@ struct RemoteReads::Parts : std::enable_shared_from_this<Parts> {
         reader(store, env.clock, {.memory = env.memory.remote_reads(), .read_ahead = read_ahead.get()}),
         pool(env.timers, runner, metrics.pending) {}
 
-  TieredLog log_of(const Partition& partition) const { return {reader, catalogs, partition, stopping.get_token()}; }
+  ReplicaReader reader_of(const Partition& partition) const {
+    return {reader, catalogs, partition, stopping.get_token()};
+  }
 
   RemoteRecords read(const Partition& partition, const storage::ReadOptions& options);
   void search(const Partition& partition, const RemoteSearch& search, const SearchDone& done);
@@ -99,7 +101,7 @@ struct RemoteReads::Parts : std::enable_shared_from_this<Parts> {
 };
 
 RemoteRecords RemoteReads::Parts::read(const Partition& partition, const storage::ReadOptions& options) {
-  Result<storage::ReadResult> result = log_of(partition).read(options, *env.memory.remote_reads());
+  Result<storage::ReadResult> result = reader_of(partition).read(options, *env.memory.remote_reads());
   schedule_sweep();
   if (!result && result.error().code == Errc::limit) {
     metrics.count(ReadDeferral::memory);
@@ -119,7 +121,7 @@ RemoteRecords RemoteReads::Parts::read(const Partition& partition, const storage
 
 void RemoteReads::Parts::search(const Partition& partition, const RemoteSearch& search, const SearchDone& done) {
   const Offset log_start = partition.log()->log_start_offset();
-  const Result<std::optional<storage::FoundRecord>> found = log_of(partition).complete(search);
+  const Result<std::optional<storage::FoundRecord>> found = reader_of(partition).complete(search);
   schedule_sweep();
   if (found) return done({ErrorCode::NONE, *found});
   // If retention has deleted the segment meanwhile, the client's retry succeeds.
@@ -240,7 +242,7 @@ void RemoteReads::complete_search(const std::shared_ptr<Partition>& partition, s
                                   const SearchDone& done) {
   Parts& parts = *parts_;
   const RemoteSearch search{target, local};
-  const Result<bool> needs_store = parts.log_of(*partition).needs_store(search);
+  const Result<bool> needs_store = parts.reader_of(*partition).needs_store(search);
   if (!needs_store) return done({parts.report(*partition, needs_store.error())});
   if (!*needs_store) return done({ErrorCode::NONE, local});
   auto task = [&parts, partition, search, owner = std::move(owner), done] {

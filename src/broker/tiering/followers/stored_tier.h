@@ -21,7 +21,7 @@ class LogManager;
 
 namespace cordwood::broker::tiering {
 
-class TieredReplicas final : public RemoteTier {
+class StoredTier final : public RemoteTier {
  public:
   // All must stay valid until stop() has returned.
   struct Dependencies {
@@ -34,8 +34,8 @@ class TieredReplicas final : public RemoteTier {
   };
 
   // Checks the local logs every remote.log.manager.task.interval.ms from now on.
-  explicit TieredReplicas(const Dependencies& dependencies);
-  ~TieredReplicas() override;  // calls stop()
+  explicit StoredTier(const Dependencies& dependencies);
+  ~StoredTier() override;  // calls stop()
 
   // Takes over the dynamic settings.
   void configure(const RemoteLogConfig& settings);

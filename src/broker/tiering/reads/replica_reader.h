@@ -23,11 +23,11 @@ struct RemoteSearch {
   std::optional<storage::FoundRecord> local;  // the result in the local segments
 };
 
-class TieredLog {
+class ReplicaReader {
  public:
   // The arguments must outlive this object.
-  TieredLog(const remote_log::RemoteReader& reader, const CatalogSource& catalogs, const Partition& partition,
-            std::stop_token stop);
+  ReplicaReader(const remote_log::RemoteReader& reader, const CatalogSource& catalogs, const Partition& partition,
+                std::stop_token stop);
 
   // Like PartitionLog::read(), for an offset below the local start. It sets only `range`, whose bytes are in memory,
   // and `aborted`. The first batch is returned even if it exceeds the limit.

@@ -1,4 +1,4 @@
-#include "broker/tiering/followers/tiered_replicas.h"
+#include "broker/tiering/followers/stored_tier.h"
 
 #include <fmt/format.h>
 
@@ -16,7 +16,7 @@
 
 namespace cordwood::broker::tiering {
 
-struct TieredReplicas::Parts {
+struct StoredTier::Parts {
   Parts(const Dependencies& dependencies, const RemoteTier& tier)
       : deps(dependencies),
         check(
@@ -53,35 +53,34 @@ struct TieredReplicas::Parts {
   const std::unique_ptr<IoPool> pool;
 };
 
-TieredReplicas::TieredReplicas(const Dependencies& dependencies)
-    : parts_(std::make_unique<Parts>(dependencies, *this)) {
+StoredTier::StoredTier(const Dependencies& dependencies) : parts_(std::make_unique<Parts>(dependencies, *this)) {
   configure(dependencies.env.config.remote_log);
   parts_->check_later();
 }
 
-TieredReplicas::~TieredReplicas() {
+StoredTier::~StoredTier() {
   stop();
 }
 
-void TieredReplicas::configure(const RemoteLogConfig& settings) {
+void StoredTier::configure(const RemoteLogConfig& settings) {
   parts_->starts_at_last_tiered_offset = settings.follower_fetch_last_tiered_offset_enable;
 }
 
-void TieredReplicas::stop() {
+void StoredTier::stop() {
   parts_->stop.request_stop();
   parts_->pool->stop();
 }
 
 // Each task has a lane of its own, so a slow object delays no other task while a thread is free.
-void TieredReplicas::post(const remote_log::TopicIdPartition& partition, std::function<void(RemotePartition&)> task) {
+void StoredTier::post(const remote_log::TopicIdPartition& partition, std::function<void(RemotePartition&)> task) {
   const auto shared = std::make_shared<std::function<void(RemotePartition&)>>(std::move(task));
   parts_->pool->post(shared.get(), [&parts = *parts_, partition, shared] {
     if (!parts.stop.stop_requested()) (*shared)(*parts.open(partition));
   });
 }
 
-Result<Offset> TieredReplicas::copied_end(const remote_log::TopicIdPartition& partition,
-                                          const remote_log::LogHistory& history, Offset from) const {
+Result<Offset> StoredTier::copied_end(const remote_log::TopicIdPartition& partition,
+                                      const remote_log::LogHistory& history, Offset from) const {
   if (from >= history.log_end()) return history.log_end();
   std::optional<Offset> missing;
   TRY(parts_->query(partition, [&](const remote_log::PartitionCatalog& catalog) {
@@ -90,8 +89,8 @@ Result<Offset> TieredReplicas::copied_end(const remote_log::TopicIdPartition& pa
   return missing.value_or(history.log_end());
 }
 
-Result<LeaderEpoch> TieredReplicas::epoch_at(const remote_log::TopicIdPartition& partition, Offset offset,
-                                             LeaderEpoch limit) const {
+Result<LeaderEpoch> StoredTier::epoch_at(const remote_log::TopicIdPartition& partition, Offset offset,
+                                         LeaderEpoch limit) const {
   std::optional<storage::EpochEntry> entry;
   TRY(parts_->query(
       partition, [&](const remote_log::PartitionCatalog& catalog) { entry = catalog.newest_entry_at(offset, limit); }));
@@ -99,7 +98,7 @@ Result<LeaderEpoch> TieredReplicas::epoch_at(const remote_log::TopicIdPartition&
   return Error{Errc::out_of_range, fmt::format("no remote segment holds offset {}", offset)};
 }
 
-bool TieredReplicas::starts_at_last_tiered_offset() const {
+bool StoredTier::starts_at_last_tiered_offset() const {
   return parts_->starts_at_last_tiered_offset;
 }
 

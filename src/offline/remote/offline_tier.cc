@@ -1,12 +1,12 @@
-#include "offline/remote/remote_tier.h"
+#include "offline/remote/offline_tier.h"
 
 #include "datadir/remote/remote_part.h"
 #include "offline/remote/store_option.h"
 
 namespace cordwood::offline {
 
-RemoteTier RemoteTier::read(io::FileSystem& fs, const DataDirectory& data) {
-  RemoteTier tier;
+OfflineTier OfflineTier::read(io::FileSystem& fs, const DataDirectory& data) {
+  OfflineTier tier;
   bool has_catalog = false;
   for (const PartitionOnDisk& partition : data.partitions) {
     has_catalog = has_catalog || partition.partition.topic == remote_log::kMetadataTopic;
@@ -18,19 +18,19 @@ RemoteTier RemoteTier::read(io::FileSystem& fs, const DataDirectory& data) {
   return tier;
 }
 
-Result<RemoteTier> RemoteTier::open(const cli::Options& options, cli::Session& session, std::string_view command,
-                                    const DataDirectory& data) {
-  RemoteTier tier = read(session.files, data);
+Result<OfflineTier> OfflineTier::open(const cli::Options& options, cli::Session& session, std::string_view command,
+                                      const DataDirectory& data) {
+  OfflineTier tier = read(session.files, data);
   if (tier.is_used()) tier.store_ = TRY(open_named_store(options, session, command));
   return tier;
 }
 
-const TieredLog* RemoteTier::log_in(const io::Path& directory) const {
+const TieredLog* OfflineTier::log_in(const io::Path& directory) const {
   const auto found = logs_.find(directory);
   return found == logs_.end() ? nullptr : &found->second;
 }
 
-void RemoteTier::add_parts_to(DataDirectory& data) const {
+void OfflineTier::add_parts_to(DataDirectory& data) const {
   if (!store_) return;
   for (PartitionOnDisk& partition : data.partitions) {
     if (const TieredLog* log = log_in(partition.directory)) {

@@ -19,13 +19,13 @@
 
 namespace cordwood::offline {
 
-class RemoteTier {
+class OfflineTier {
  public:
   // Reads the catalog, but opens no store.
-  static RemoteTier read(io::FileSystem& fs, const DataDirectory& data);
+  static OfflineTier read(io::FileSystem& fs, const DataDirectory& data);
   // Errors: those of open_named_store().
-  static Result<RemoteTier> open(const cli::Options& options, cli::Session& session, std::string_view command,
-                                 const DataDirectory& data);
+  static Result<OfflineTier> open(const cli::Options& options, cli::Session& session, std::string_view command,
+                                  const DataDirectory& data);
 
   // Whether a partition is tiered, or the directories hold a part of the catalog.
   bool is_used() const { return catalog_ != nullptr; }

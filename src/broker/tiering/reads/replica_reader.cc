@@ -1,4 +1,4 @@
-#include "broker/tiering/reads/tiered_log.h"
+#include "broker/tiering/reads/replica_reader.h"
 
 #include <fmt/format.h>
 
@@ -51,15 +51,15 @@ Result<storage::ReadResult> copy_local_batch(const storage::PartitionLog& log, O
 
 }  // namespace
 
-TieredLog::TieredLog(const remote_log::RemoteReader& reader, const CatalogSource& catalogs, const Partition& partition,
-                     std::stop_token stop)
+ReplicaReader::ReplicaReader(const remote_log::RemoteReader& reader, const CatalogSource& catalogs,
+                             const Partition& partition, std::stop_token stop)
     : reader_(reader), catalogs_(catalogs), partition_(partition), log_(*partition.log()), stop_(std::move(stop)) {}
 
-remote_log::SegmentChain TieredLog::chain() const {
+remote_log::SegmentChain ReplicaReader::chain() const {
   return {catalogs_.access_to({partition_.topic_id(), partition_.name()}), history_of(log_)};
 }
 
-Result<storage::ReadResult> TieredLog::read(const storage::ReadOptions& options, MemoryPool& memory) const {
+Result<storage::ReadResult> ReplicaReader::read(const storage::ReadOptions& options, MemoryPool& memory) const {
   const bool is_committed = options.limit == ReadLimit::last_stable;
   const remote_log::BatchQuery query{.from = options.from,
                                      .end = is_committed ? log_.last_stable_offset() : log_.high_watermark(),
@@ -77,8 +77,8 @@ Result<storage::ReadResult> TieredLog::read(const storage::ReadOptions& options,
   return result;
 }
 
-Result<std::vector<AbortedTransaction>> TieredLog::aborted_in(Offset from,
-                                                              const remote_log::StoredBatches& batches) const {
+Result<std::vector<AbortedTransaction>> ReplicaReader::aborted_in(Offset from,
+                                                                  const remote_log::StoredBatches& batches) const {
   const Offset end = batches.next_offset;
   // The local markers come first, because retention may move them to the remote tier, but never back.
   const storage::LocalAborts local = TRY(log_.tiering().aborted_transactions(from, end));
@@ -99,7 +99,7 @@ Result<std::vector<AbortedTransaction>> TieredLog::aborted_in(Offset from,
   return aborted;
 }
 
-Result<bool> TieredLog::needs_store(const RemoteSearch& search) const {
+Result<bool> ReplicaReader::needs_store(const RemoteSearch& search) const {
   const Offset from = log_.log_start_offset();
   const Offset end = log_.tiering().local_start_offset();
   const remote_log::SegmentChain segments = chain();
@@ -112,7 +112,7 @@ Result<bool> TieredLog::needs_store(const RemoteSearch& search) const {
   return false;
 }
 
-Result<std::optional<storage::FoundRecord>> TieredLog::complete(const RemoteSearch& search) const {
+Result<std::optional<storage::FoundRecord>> ReplicaReader::complete(const RemoteSearch& search) const {
   const remote_log::TimeQuery query{.from = log_.log_start_offset(),
                                     .end = log_.tiering().local_start_offset(),
                                     .limits = {.largest_record = log_.config().max_decompressed_message_bytes,
