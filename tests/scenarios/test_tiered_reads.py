@@ -175,14 +175,13 @@ def test_uploads_and_reads_make_progress_with_the_smallest_memory_budget(tmp_pat
 
 @pytest.mark.long
 def test_consumers_that_do_not_read_their_responses_lose_the_memory_to_others(tmp_path):
-    settings = {**SMALLEST_BUDGET, "socket.send.buffer.bytes": 8192}
-    broker = tiered.single_node(tmp_path, settings=settings).start()
+    broker = tiered.single_node(tmp_path, settings=SMALLEST_BUDGET).start()
     topic = Topic(broker).create({"internal.segment.bytes": 16 * MIB})
     fill_with_large_batches(topic, [100_000] * 100)
     with contextlib.ExitStack() as stack:
         for offset in range(0, 90, 10):
             request = wire.encode_request("Fetch", 4, wire.fetch_request(topic.name, 0, offset))
-            stack.enter_context(stalled_reader(broker.port, request))
+            stack.enter_context(stalled_reader(broker.port, request, times=30))
         topic.wait_for(lambda: memory_used(broker)["remote_reads"] >= 2 * MIB, "a full pool")
         topic.wait_for(lambda: base_offsets(topic.fetch(95)), "records for a consumer that reads")
     assert "stalled while other connections were waiting for memory" in broker.output()

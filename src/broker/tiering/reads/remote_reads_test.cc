@@ -86,7 +86,7 @@ class RemoteReadsTest : public testing::Test {
     store_.loop = broker_.connection()->peer->loop;
     broker_.start_options.remote_executor = &store_;
     broker_.restart();
-    broker_.create_topic("t", 3, {{"remote.storage.enable", "true"}, {"local.retention.bytes", "1"}});
+    broker_.create_topic("t", 3, {{"remote.storage.enable", "true"}, {"local.retention.bytes", "0"}});
     for (const int partition : {0, 1}) {
       for (int i = 0; i < 3; ++i) broker_.produce("t", partition, {"value-1", "value-2"});
       batch_size_ = static_cast<std::int32_t>(log(partition).size().value / 3);
