@@ -18,7 +18,7 @@ enum class CatalogState : std::uint8_t {
   unavailable,
 };
 
-// The error of whatever needs a catalog that is not ready.
+// The error for a catalog in any other state than `ready`.
 inline Error catalog_not_ready() {
   return {Errc::locked, "__remote_log_metadata is not loaded yet, or is unavailable"};
 }

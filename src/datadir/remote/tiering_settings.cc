@@ -32,8 +32,9 @@ bool enables_remote_storage(std::span<const broker::Setting> settings) {
   bool is_enabled = false;
   for (const broker::Setting& setting : settings) {
     if (setting.key == remote_log::kRemoteStorageKey) has_url = !java_trimmed(setting.value).empty();
-    if (setting.key == remote_log::kSystemEnableKey)
+    if (setting.key == remote_log::kSystemEnableKey) {
       is_enabled = to_ascii_lower(java_trimmed(setting.value)) != "false";
+    }
   }
   return has_url || is_enabled;
 }

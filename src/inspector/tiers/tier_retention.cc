@@ -19,7 +19,7 @@ namespace {
 
 using remote_log::RemoteVerdict;
 
-// It limits the memory of a forecast.
+// A forecast keeps a verdict for each segment.
 constexpr std::size_t kMaxForecastSegments = 5'000;
 
 Result<remote_log::RetainedLog> retained_log_at(const PartitionAt& at, TimestampMs now) {

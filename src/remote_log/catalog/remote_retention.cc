@@ -22,8 +22,8 @@ ByteCount total_size_of(const PartitionCatalog& catalog, const RetainedLog& log)
   return size;
 }
 
-// Judges the unfinished segments in any order, and the finished ones from the oldest on. It keeps no reference to the
-// catalog.
+// Judges the unfinished segments in any order, and the finished ones from the oldest on. The catalog may change
+// between two verdicts.
 class RemoteRetentionWalk {
  public:
   RemoteRetentionWalk(const PartitionCatalog& catalog, const RetainedLog& log) : log_(log), log_start_(log.log_start) {

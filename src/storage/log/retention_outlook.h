@@ -1,8 +1,9 @@
 // Tells which records of a log retention is about to delete, so that an alert can warn before a consumer loses them.
 //
-// A segment is expiring if retention.h's rule would delete it with the limits of expiring_limits(). Local retention of
-// a tiered log loses no record, so it does not count; broker/tiering/log_views.h adds remote retention. Thread safety:
-// safe for all threads.
+// A segment is expiring if retention.h's rule would delete it with expiring_limits(). Local retention of a tiered log
+// loses no record, so it does not count. broker/tiering/log_views.h adds remote retention.
+//
+// Thread safety: safe for all threads.
 #pragma once
 
 #include "base/types.h"

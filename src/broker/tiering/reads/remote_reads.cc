@@ -28,6 +28,8 @@ constexpr DurationMs kReadSweepInterval{5'000};
 constexpr DurationMs kKeptResultLifetime{10'000};
 constexpr DurationMs kKeptResultLifetimeWithoutMemory{1'000};
 
+}  // namespace
+
 // The values of the label `reason`.
 enum class ReadDeferral : std::uint8_t { quota, queue, memory };
 
@@ -58,8 +60,6 @@ struct RemoteReadMetrics {
   metrics::Counter& deferred;
   metrics::Gauge& pending;
 };
-
-}  // namespace
 
 struct RemoteReads::Parts : std::enable_shared_from_this<Parts> {
   Parts(const ServiceEnvironment& environment, const CatalogSource& source, remote_log::SegmentStore& store,
