@@ -238,7 +238,8 @@ TEST_F(RemoteReadsTest, ADivergingEpochComesBeforeARemoteRead) {
 
 TEST_F(RemoteReadsTest, ACatalogThatLoadsGivesARetriableErrorInPlaceOfOffsetOutOfRange) {
   struct Loading final : CatalogSource {
-    CatalogState query(const remote_log::TopicIdPartition& /*partition*/, const Query& /*query*/) const override {
+    CatalogState query(const remote_log::TopicIdPartition& /*partition*/,
+                       const remote_log::CatalogQuery& /*query*/) const override {
       return CatalogState::loading;
     }
   } const catalogs;
