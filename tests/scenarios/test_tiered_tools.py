@@ -15,7 +15,7 @@ from aiven_format import KeyPair
 from log_client import Client
 from record_batch import read_batches
 
-LOCAL_BYTES = 7000
+LOCAL_BYTES = 9000  # Three segments stay local.
 MARK = ".cordwood_shared_store"
 
 
@@ -498,6 +498,15 @@ def test_import_needs_no_index(node, cordwood, empty):
         logs[-1].with_suffix(suffix).unlink()
     done = cordwood("import", empty, "events", "--json", *node.store)
     assert_serves_uploads(node, empty, end, lines(done)[0]["aborted_transactions"])
+
+
+def test_import_tells_a_segment_that_compaction_emptied_from_a_truncated_one(node, cordwood, empty):
+    first, second = node.remote_logs()[:2]
+    first.write_bytes(b"")
+    first.with_suffix(".index").write_bytes(b"")
+    assert "is corrupt" in cordwood("import", empty, "events", *node.store, check=False).stderr
+    first.with_suffix(".timeindex").write_bytes(b"")
+    assert lines(cordwood("import", empty, "events", "--json", *node.store))[0]["log_start_offset"] == base_of(second)
 
 
 def test_import_copes_with_duplicates_and_with_what_a_crash_leaves(node, cordwood, empty):

@@ -85,10 +85,14 @@ Result<Offset> last_offset_of(const ReadOnlyStore& store, const RemoteSegment& s
     if (!tail && tail.error().code != Errc::corrupt) return tail.error();
     if (tail && storage::fits(*entry, tail->first, base)) return tail->last_offset;
   }
+  const auto read_times = [&] { return read_optional_index(stored, Companion::time_index, store.stop()); };
+  if (segment.size == ByteCount{0} && TRY(read_times()).empty()) {
+    return Error{Errc::not_found, "it has no records, as after compaction"};
+  }
   const ScannedBatches all = TRY(scan_to_end(store, segment, FilePosition{0}));
   if (all.first.base_offset == base) return all.last_offset;
   // Compaction may have removed the first batches. Otherwise the object belongs to another segment.
-  const ByteVector times = TRY(read_optional_index(stored, Companion::time_index, store.stop()));
+  const ByteVector times = TRY(read_times());
   if (times.size() >= kListedTimeEntrySize && all.first.base_offset > base) {
     const Offset newest = storage::offset_of_entry(base, load_be<std::int32_t>(times, times.size() - 4));
     if (newest >= all.first.base_offset && newest <= all.last_offset) return all.last_offset;
@@ -164,7 +168,9 @@ Result<Uploads> describe_uploads(const ReadOnlyStore& store, std::span<const rem
       uploads.incomplete.push_back(
           {listed[i].base_offset, fmt::format("the store lacks {}", fmt::join(listed[i].missing_keys, ", "))});
     } else {
-      uploads.corrupt.push_back({listed[i].base_offset, described[i]->error().message()});
+      const Error& why = described[i]->error();
+      (why.code == Errc::corrupt ? uploads.corrupt : uploads.incomplete)
+          .push_back({listed[i].base_offset, why.message()});
     }
   }
   return uploads;

@@ -29,7 +29,8 @@ struct UnreadableUpload {
 
 struct Uploads {
   std::vector<DescribedUpload> complete;
-  std::vector<UnreadableUpload> incomplete;  // they lack objects, as after a crash of an upload or a deletion
+  std::vector<UnreadableUpload>
+      incomplete;  // they are empty, or lack objects as after a crash of an upload or a deletion
   std::vector<UnreadableUpload> corrupt;
 };
 
