@@ -111,6 +111,28 @@ TEST_F(TieredFollowerTest, AFollowerRetriesAfterACorruptOrMissingObject) {
   EXPECT_EQ(read_all(), written_);
 }
 
+// With these epochs, it would delete the segments of epoch 0 as soon as it leads.
+TEST_F(TieredFollowerTest, AFollowerRejectsStoredEpochsWhoseBoundaryHasMovedBelowTheLogStart) {
+  const protocol::DeleteRecordsRequest request{.topics = {{orders_.topic, {{0, 9}}}}, .timeout_ms = 5'000};
+  cluster_.call<protocol::DeleteRecordsResponse>(1, request);
+  make_leader(2);
+  write(4);
+  delete_local_copies();
+  io::MemFileSystem& files = cluster_.simulation().remote_disk();
+  const std::string directory = fmt::format("{}/kafka-tiered-storage/orders-0-{}", kRemoteDirectory,
+                                            cluster_.image()->topic(orders_.topic)->id.to_string());
+  const storage::EpochEntry wrong{*cluster_.log(2, orders_).last_record_epoch(), Offset{8}};
+  const std::vector<io::DirectoryEntry> objects = files.list(directory).value();
+  for (const io::DirectoryEntry& object : objects) {
+    if (!object.name.ends_with(".leader_epoch_checkpoint")) continue;
+    storage::write_epoch_checkpoint(files, io::join(directory, object.name), {{{0}, {0}}, wrong}).value();
+  }
+  reassign(orders_, {2, 1});
+  start_reassignment(orders_, {2, 1, 3});
+  cluster_.wait_until([&] { return cluster_.journal().count("contradict the other segments at offset 9") > 0; });
+  EXPECT_THAT(cluster_.isr(orders_), testing::ElementsAre(1, 2));
+}
+
 TEST_F(TieredFollowerTest, DeleteRecordsMovesTheLogStartOfFollowersBelowTheirLocalStart) {
   delete_local_copies();
   const protocol::DeleteRecordsRequest request{.topics = {{orders_.topic, {{0, 7}}}}, .timeout_ms = 5'000};

@@ -24,9 +24,10 @@ using remote_log::RemoteSegment;
 std::optional<Offset> find_contradicted_boundary(const PartitionCatalog& catalog, const LogHistory& history,
                                                  Offset log_start) {
   for (const storage::EpochEntry& entry : history.epochs()) {
-    for (const Offset offset : {entry.start_offset - OffsetDelta{1}, entry.start_offset}) {
+    for (const Offset side : {entry.start_offset - OffsetDelta{1}, entry.start_offset}) {
+      // A boundary that has wrongly moved below the log start gives that offset the wrong epoch.
+      const Offset offset = std::max(side, log_start);
       const std::optional<LeaderEpoch> epoch = history.epoch_of(offset);
-      if (offset < log_start) continue;
       const bool is_contradicted = epoch ? !catalog.find(*epoch, offset) && catalog.newest_entry_at(offset, {INT32_MAX})
                                          : catalog.find(entry.epoch, offset).has_value();
       if (is_contradicted) return offset;
