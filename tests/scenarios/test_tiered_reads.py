@@ -182,9 +182,13 @@ def test_consumers_that_do_not_read_their_responses_lose_the_memory_to_others(tm
         for offset in range(0, 90, 10):
             request = wire.encode_request("Fetch", 4, wire.fetch_request(topic.name, 0, offset))
             stack.enter_context(stalled_reader(broker.port, request, times=30))
-        topic.wait_for(lambda: memory_used(broker)["remote_reads"] >= 2 * MIB, "a full pool")
+
+        def has_closed_one():
+            topic.fetch(95)
+            return "stalled while other connections were waiting for memory" in broker.output()
+
+        topic.wait_for(has_closed_one, "the closing of a stalled consumer")
         topic.wait_for(lambda: base_offsets(topic.fetch(95)), "records for a consumer that reads")
-    assert "stalled while other connections were waiting for memory" in broker.output()
 
 
 @pytest.mark.long
