@@ -185,6 +185,37 @@ TEST_F(RemoteLogManagerTest, AStopInterruptsAHungUploadAndTheNextStartCleansUp) 
   EXPECT_EQ(lines_with("its upload never finished"), 1);
 }
 
+TEST_F(RemoteLogManagerTest, ARestoredBrokerKeepsTheUploadThatReplacesAnInheritedCopy) {
+  start();
+  close_segments(1);
+  broker->tier("events");
+  close_segments(1);
+  broker->run_remote_tasks();
+  ASSERT_TRUE(remote_log::SharedStoreMark::write(broker->files(), "/data", broker->clock().now()));
+  std::atomic<bool> is_hung = false;
+  std::stop_source release;
+  store.faults->set_hook([&](StoreCall, const std::string& key, const std::stop_token&) {
+    if (!key.ends_with(".snapshot") || is_hung.exchange(true)) return;
+    wait_unless_stopped(DurationMs{3'600'000}, release.get_token());
+  });
+  broker->start_options.remote_executor = nullptr;
+  broker->restart();
+  manager().run_now();
+  broker->step_until([&] { return is_hung.load(); });
+
+  // The deletion of the first segment shows that retention has run during the upload.
+  EXPECT_TRUE(log().advance_log_start({2}));
+  manager().run_now();
+  broker->step_until([&] { return totals().segments == 1 && totals().deleting_segments == 0; });
+  EXPECT_EQ(totals().copying_segments, 1);
+  release.request_stop();
+  broker->run_remote_tasks();
+  EXPECT_EQ(totals(), (CatalogTotals{1, totals().size}));
+  EXPECT_EQ(log().tiering().highest_remote_offset(), Offset{3});
+  EXPECT_EQ(stored_segments(), 3U);
+  store.faults->set_hook(nullptr);
+}
+
 TEST_F(RemoteLogManagerTest, TheQuotaDelaysTheSecondSegment) {
   start({}, {{"remote.log.manager.copy.max.bytes.per.second", "1"}});
   close_segments(2);

@@ -71,6 +71,14 @@ Result<Expirer::Selection> Expirer::select() {
     has_new_copy = !retained.is_switched_off &&
                    replica_->highest_offset(segments, retained.history, local_start, highest, trust) > highest;
     if (!has_new_copy) plan = plan_retention(segments, retained, kMaxSegmentsPerWrite);
+    // An upload that replaces inherited copies is not redundant because of them: they are dropped when it finishes.
+    std::erase_if(plan.deletions, [&](const remote_log::RemoteVerdict& verdict) {
+      const remote_log::SharedStoreMark& mark = context().shared_store;
+      const remote_log::RemoteSegment& segment = verdict.segment;
+      if (verdict.rule != RemoteRule::abandoned_copy || !mark.is_set() || mark.is_inherited(segment)) return false;
+      const Offset from = std::max(segment.base_offset, retained.log_start);
+      return mark.own_end(segments, retained.history, from) <= segment.last_offset;
+    });
   });
   // A copy that has finished since update_log() would count both as remote and as only local.
   if (has_new_copy) return Selection{.is_incomplete = true};
