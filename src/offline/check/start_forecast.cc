@@ -11,6 +11,7 @@
 #include "datadir/broker_directories.h"
 #include "datadir/rendering.h"
 #include "offline/check/trial_start.h"
+#include "offline/replica/membership.h"
 
 namespace cordwood::offline {
 namespace {
@@ -101,7 +102,10 @@ void add_stopped_broker(cli::Session& session, const broker::Config& config, Sta
 }
 
 // A running broker appends to its metadata log and deletes old parts of it, so read errors mean nothing.
-void add_running_broker(cli::Session& session, const broker::Config& config, StartForecast& forecast) {
+void add_running_broker(cli::Session& session, broker::Config config, StartForecast& forecast) {
+  if (Membership::of(session.files, broker::preflight::directories_of(config), config).is_member()) {
+    config.is_cluster_member = true;
+  }
   std::ranges::copy_if(broker::preflight::examine(session.files, config).findings,
                        std::back_inserter(forecast.findings),
                        [](const broker::preflight::Finding& finding) { return finding.kind != "metadata_log"; });
