@@ -45,6 +45,7 @@ ADDED_LATENCY_SECONDS = 0.05
 # The defaults of the AWS command line for a download.
 DOWNLOAD_CONNECTIONS = 10
 DOWNLOAD_PART_BYTES = 8 << 20
+CONSUMER_WARM_UP_PASSES = 6
 # The cache then holds 128 MiB, so that no round finds the blocks of an earlier one.
 MEMORY = {"cordwood.max.memory.bytes": str(2 << 30)}
 INTERVALS = {"remote.log.manager.task.interval.ms": "500", "log.retention.check.interval.ms": "500"}
@@ -82,12 +83,16 @@ def alter_topic(peer: Peer, topic: str, settings: Mapping[str, str]) -> None:
         harness.check_equal(wire.alter_configs(connection, wire.TOPIC, topic, settings)[0], 0, f"altering {topic}")
 
 
+def fill_with_records(peer: Peer, topic: str, args: argparse.Namespace) -> None:
+    load = dataclasses.replace(BATCHES_16K, record_bytes=1000, records_per_batch=16, megabytes=args.megabytes)
+    run_load(peer, topic, load)
+
+
 @contextlib.contextmanager
 def remote_backlog(peer: Peer, args: argparse.Namespace) -> Iterator[Backlog]:
     """Fills a topic before it is tiered, so that the uploads can be measured alone."""
     with peer.topic(1, {"segment.bytes": str(args.segment_mib << 20)}) as topic:
-        load = dataclasses.replace(BATCHES_16K, record_bytes=1000, records_per_batch=16, megabytes=args.megabytes)
-        run_load(peer, topic, load)
+        fill_with_records(peer, topic, args)
         *closed, active = sorted(peer.log_files(topic))
         records = int(active.stem)
         megabytes = sum(path.stat().st_size for path in closed) / 1e6
@@ -120,9 +125,10 @@ def print_heading(title: str, *columns: str) -> None:
     print(f"\n{title:44}{''.join(f'{column:28}' for column in columns)}median ratio")
 
 
-def print_row(name: str, first: Sequence[float], second: Sequence[float], aim: str) -> None:
+def print_row(name: str, first: Sequence[float], second: Sequence[float], aim: str = "") -> None:
     ratio = statistics.median(a / b for a, b in zip(first, second, strict=True))
-    print(f"{name:44}{Spread.of(first)!s:28}{Spread.of(second)!s:28}{ratio:.2f} (aim: {aim})", flush=True)
+    note = f" (aim: {aim})" if aim else ""
+    print(f"{name:44}{Spread.of(first)!s:28}{Spread.of(second)!s:28}{ratio:.2f}{note}", flush=True)
 
 
 def directory_round(worker: Worker, peer: Peer, args: argparse.Namespace) -> tuple[float, float]:
@@ -196,8 +202,12 @@ def measure_s3(folder: Path, args: argparse.Namespace) -> None:
         remote_backlog(peer, args) as backlog,
     ):
         proxy.latency = ADDED_LATENCY_SECONDS
-        consume(worker, peer, backlog)  # This warms up the consumer's JVM.
-        consumed, downloaded = [], []
+        local = backlog._replace(
+            topic=peer.kept_topic("local", 1, fill=lambda name: fill_with_records(peer, name, args))
+        )
+        for _ in range(CONSUMER_WARM_UP_PASSES):
+            consume(worker, peer, local)
+        consumed, downloaded, consumed_locally = [], [], []
         for _ in range(args.rounds):
             # A restart empties the cache.
             peer.server.stop()
@@ -205,8 +215,10 @@ def measure_s3(folder: Path, args: argparse.Namespace) -> None:
             wait_for_offset(peer, backlog.topic, tiered.LATEST_TIERED, backlog.records - 1)
             consumed.append(backlog.megabytes / consume(worker, peer, backlog)[0])
             downloaded.append(download(server, proxy))
-    print_heading("MinIO with 50 ms per request, MB per second", "one consumer", "parallel download")
-    print_row("reads", consumed, downloaded, "0.7 or more")
+            consumed_locally.append(local.megabytes / consume(worker, peer, local)[0])
+    print_heading("MinIO with 50 ms per request, MB per second", "one consumer", "comparison")
+    print_row("beside a parallel download", consumed, downloaded, "0.7 or more")
+    print_row("beside the same consumer on local records", consumed, consumed_locally)
 
 
 def measure_lookups(_: Path, args: argparse.Namespace) -> None:
