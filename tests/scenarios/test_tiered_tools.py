@@ -539,6 +539,18 @@ def test_import_needs_a_choice_between_topics_of_one_name(node, cordwood, empty,
         assert client.partition_count("events") == 4
 
 
+def test_import_recovers_records_whose_offsets_were_used_again(node, cordwood, empty):
+    def end(*options):
+        done = cordwood("import", empty, "events", "--dry-run", "--json", *options, *node.store)
+        return lines(done)[0]["log_end_offset"]
+
+    lost_end = end()
+    for path in objects_of(node.remote_logs()[0]):
+        copy = path.with_name(f"{0:020}-AAAAAAAAAAAAAAAAAAAAZA{path.suffix}")
+        copy.write_bytes(b"0\n1\n99 0\n" if "epoch" in path.suffix else path.read_bytes())
+    assert end() < lost_end == end("--max-leader-epoch", 98)
+
+
 def test_import_renumbers_producers_of_a_broker_in_use(node, cordwood, start_broker, tmp_path):
     with start_broker(tmp_path / "used") as broker, Client(broker) as client:
         wire.create_topic(client, "own", 1)

@@ -67,12 +67,18 @@ Result<std::vector<remote_log::TopicIdPartition>> StoreImport::add_topics(
     return Error{Errc::invalid, fmt::format("--topic-id and --partitions are for topics in a store; {}", kStoreAdvice)};
   }
 
+  const auto epoch = options_->int_value("max-leader-epoch");
+  if (!epoch) return Error{Errc::invalid, epoch.error().message};
+  if (*epoch && (names.empty() || **epoch < 0)) {
+    return Error{Errc::invalid, "--max-leader-epoch is for topics in a store, and must be at least 0"};
+  }
+
   std::vector<remote_log::TopicIdPartition> partitions;
   for (const std::string& name : std::set<std::string>(names.begin(), names.end())) {
     if (const std::optional<std::string> why = broker::metadata::topic_name_fault(name)) {
       return Error{Errc::invalid, *why};
     }
-    StoredTopic topic = TRY(find_stored_topic(*store_, name, {ids, *count}));
+    StoredTopic topic = TRY(find_stored_topic(*store_, name, {ids, *count, *epoch}));
     for (auto& [index, log] : topic.partitions) {
       if (from_directories.contains({name, index})) continue;
       partitions.push_back({topic.id, {name, index}});

@@ -66,7 +66,10 @@ Result<StoredTopic> find_stored_topic(const ReadOnlyStore& store, const std::str
                                           kMaxStoredPartitions)};
   }
   for (std::int32_t index = 0; index < count; ++index) {
-    const Uploads uploads = TRY(describe_uploads(store, by_partition[PartitionId{index}]));
+    Uploads uploads = TRY(describe_uploads(store, by_partition[PartitionId{index}]));
+    std::erase_if(uploads.complete, [&](const DescribedUpload& upload) {
+      return choice.max_leader_epoch && upload.log_epochs.back().epoch.value > *choice.max_leader_epoch;
+    });
     topic.partitions.emplace(PartitionId{index}, follow_newest_history(uploads));
   }
   return topic;

@@ -22,6 +22,7 @@ struct StoredTopic {
 struct StoredTopicChoice {
   std::span<const Uuid> topic_ids;  // one of them decides if the store has several topics with the name
   std::optional<std::int32_t> partition_count;
+  std::optional<std::int32_t> max_leader_epoch;  // uploads with a later epoch are ignored
 };
 
 // Errors: not_found if the store has no such topic; invalid if it has several, or more partitions than are chosen;
