@@ -5,16 +5,26 @@
 #include <algorithm>
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
+#include <deque>
 #include <optional>
 #include <stop_token>
 #include <utility>
 
 #include "base/io_pool.h"
+#include "base/mutex.h"
 #include "broker/tiering/followers/local_log_check.h"
 #include "broker/tiering/followers/stored_partition.h"
 #include "broker/tiering/on_demand_pool.h"
 
 namespace cordwood::broker::tiering {
+
+namespace {
+
+// The IoPool starts a thread only for a task that needs one, so this merely caps the setting.
+constexpr std::size_t kMaxFollowerStoreThreads = 256;
+
+}  // namespace
 
 struct StoredTier::Parts {
   Parts(const Dependencies& dependencies, const RemoteTier& tier)
@@ -22,9 +32,21 @@ struct StoredTier::Parts {
         check(
             deps.logs, tier, [this](const remote_log::TopicIdPartition& partition) { return open(partition); },
             deps.env.logger),
-        pool(make_on_demand_pool(
-            deps.env.timers, deps.runner,
-            static_cast<std::size_t>(deps.env.config.remote_log.manager_follower_thread_pool_size))) {}
+        pool(make_on_demand_pool(deps.env.timers, deps.runner, kMaxFollowerStoreThreads)) {}
+
+  // Each task has a lane of its own, so a slow object delays no other task while a thread is free.
+  void start_waiting() REQUIRES(mu) {
+    for (; running < max_running && !waiting.empty(); waiting.pop_front()) {
+      ++running;
+      const auto task = std::make_shared<std::function<void()>>(std::move(waiting.front()));
+      pool->post(task.get(), [this, task] {
+        if (!stop.stop_requested()) std::exchange(*task, nullptr)();
+        const MutexLock lock(mu);
+        --running;
+        start_waiting();
+      });
+    }
+  }
 
   std::unique_ptr<RemotePartition> open(const remote_log::TopicIdPartition& partition) const {
     return std::make_unique<StoredPartition>(deps.catalogs.access_to(partition), deps.store, deps.reader,
@@ -50,6 +72,10 @@ struct StoredTier::Parts {
   std::stop_source stop;
   std::atomic<bool> starts_at_last_tiered_offset = false;
   LocalLogCheck check;
+  Mutex mu;
+  std::deque<std::function<void()>> waiting GUARDED_BY(mu);
+  std::int32_t running GUARDED_BY(mu) = 0;
+  std::int32_t max_running GUARDED_BY(mu) = 0;
   const std::unique_ptr<IoPool> pool;
 };
 
@@ -64,6 +90,9 @@ StoredTier::~StoredTier() {
 
 void StoredTier::configure(const RemoteLogConfig& settings) {
   parts_->starts_at_last_tiered_offset = settings.follower_fetch_last_tiered_offset_enable;
+  const MutexLock lock(parts_->mu);
+  parts_->max_running = settings.manager_follower_thread_pool_size;
+  parts_->start_waiting();
 }
 
 void StoredTier::stop() {
@@ -71,12 +100,11 @@ void StoredTier::stop() {
   parts_->pool->stop();
 }
 
-// Each task has a lane of its own, so a slow object delays no other task while a thread is free.
 void StoredTier::post(const remote_log::TopicIdPartition& partition, std::function<void(RemotePartition&)> task) {
-  const auto shared = std::make_shared<std::function<void(RemotePartition&)>>(std::move(task));
-  parts_->pool->post(shared.get(), [&parts = *parts_, partition, shared] {
-    if (!parts.stop.stop_requested()) (*shared)(*parts.open(partition));
-  });
+  if (parts_->stop.stop_requested()) return;
+  const MutexLock lock(parts_->mu);
+  parts_->waiting.emplace_back([&parts = *parts_, partition, task = std::move(task)] { task(*parts.open(partition)); });
+  parts_->start_waiting();
 }
 
 Result<Offset> StoredTier::copied_end(const remote_log::TopicIdPartition& partition,
