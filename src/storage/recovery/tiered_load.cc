@@ -52,6 +52,11 @@ Result<void> find_tiered_start(const LogEnvironment& environment, const io::Path
     log.has_lost_remote_epochs = log.log_start < first_epoch_start;
   }
   log.is_tiered = options.config.remote_storage_enable || log.log_start < first_base;
+  if (options.log_start_checkpoint < first_base && log.log_start >= first_base) {
+    // Only the checkpoint was out of date, so no snapshot is lost.
+    const io::Path mark = io::join(directory, kRemoteProducersLost);
+    if (TRY(fs.exists(mark))) TRY(fs.remove_file(mark));
+  }
   if (log.log_start >= first_base) return remove_remote_epoch_file(fs, directory);
 
   if (log.has_lost_remote_epochs) {
@@ -77,6 +82,7 @@ Result<void> rescue_remote_aborts(const LogEnvironment& environment, const io::P
   if (bases.empty() || options.log_start_checkpoint >= bases.front()) return {};
   const Offset first_base = bases.front();
   if (TRY(read_sound_snapshot(fs, directory, first_base))) return {};
+  TRY(found_room(io::write_file_atomically(fs, io::join(directory, kRemoteProducersLost), BytesView())));
   ProducerState state(options.producer.expiration_ms);
   state.set_map_end_offset(first_base);
   const TimestampMs now = environment.clock->now();

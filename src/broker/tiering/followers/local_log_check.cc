@@ -44,6 +44,7 @@ void LocalLogCheck::run() {
     if (!topic_id) continue;
     const remote_log::TopicIdPartition partition{*topic_id, log->partition()};
     check_head(*log, partition);
+    restore_producers(*log, partition);
     if (log->integrity().is_watched()) continue;
     if (const auto corrupt = last_corrupt_uploaded(*log, scrubbed)) drop_corrupt_segment(*log, partition, *corrupt);
   }
@@ -67,6 +68,32 @@ void LocalLogCheck::check_head(storage::PartitionLog& log, const remote_log::Top
   } else if (!std::exchange(known->second.is_reported, true)) {
     log.integrity().report_corruption(
         *missing, fmt::format("offset {} is neither in a local segment nor in a remote one", *missing));
+  }
+}
+
+void LocalLogCheck::restore_producers(storage::PartitionLog& log, const remote_log::TopicIdPartition& partition) {
+  storage::LogTiering& tiering = log.tiering();
+  const Result<void> known = tiering.require_remote_producers();
+  if (known || known.error().code != Errc::locked || tiering.lacks_remote_epochs()) return;
+  const Offset local_start = tiering.local_start_offset();
+  const LeaderEpoch epoch = tiering.epoch_of(local_start - OffsetDelta{1}).value_or(LeaderEpoch{-1});
+  const Result<RemoteStart> start = open_remote_(partition)->start_at(local_start, epoch, log.log_start_offset());
+  // If the catalog has no such segment, waiting would only stop the uploads for good.
+  const bool is_settled = start || start.error().code == Errc::out_of_range;
+  const Result<void> restored =
+      is_settled ? tiering.restore_remote_producers(start ? &start->prefix : nullptr) : Result<void>(start.error());
+  const std::string name = partition.name.to_string();
+  if (restored) {
+    failed_restores_.erase(partition);
+    logger_.warn("{}: the producer snapshot at offset {} was lost, and {}", name, local_start,
+                 start ? "was restored from remote storage" : "no remote segment has it");
+  } else if (restored.error().code != Errc::closed && restored.error().code != Errc::locked &&
+             failed_restores_.insert(partition).second) {
+    logger_.error(
+        "{}: the producer snapshot at offset {} is lost. Uploads and read_committed fetches of remote records wait "
+        "until "
+        "it is restored, or the records before it are deleted: {}",
+        name, local_start, restored.error().message());
   }
 }
 

@@ -4,6 +4,7 @@
 //     local start, a replica is closed and repaired from the others.
 //   - A log without other replicas cannot be repaired. If a corrupt or missing segment has an intact remote copy, the
 //     local segments up to it are deleted, so that its records are read from the store.
+//   - A log that has lost the producer snapshot at its local start gets it from the store.
 //
 // Thread safety: one thread at a time, which may wait for the disk and the store.
 #pragma once
@@ -36,6 +37,7 @@ class LocalLogCheck {
   };
 
   void check_head(storage::PartitionLog& log, const remote_log::TopicIdPartition& partition);
+  void restore_producers(storage::PartitionLog& log, const remote_log::TopicIdPartition& partition);
   void drop_corrupt_segment(storage::PartitionLog& log, const remote_log::TopicIdPartition& partition, Offset corrupt);
   Result<void> read_remote_copy(const remote_log::TopicIdPartition& partition, const remote_log::LogHistory& history,
                                 Offset from) const;
@@ -46,7 +48,8 @@ class LocalLogCheck {
   Logger& logger_;
   // An entry outlasts the repair, which may leave the gap as it is.
   std::map<remote_log::TopicIdPartition, Gap> gaps_;
-  std::set<remote_log::TopicIdPartition> failed_drops_;  // those that were logged
+  std::set<remote_log::TopicIdPartition> failed_drops_;     // those that were logged
+  std::set<remote_log::TopicIdPartition> failed_restores_;  // likewise
 };
 
 }  // namespace cordwood::broker::tiering

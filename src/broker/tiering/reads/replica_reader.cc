@@ -80,6 +80,7 @@ Result<storage::ReadResult> ReplicaReader::read(const storage::ReadOptions& opti
 Result<std::vector<AbortedTransaction>> ReplicaReader::aborted_in(Offset from,
                                                                   const remote_log::StoredBatches& batches) const {
   const Offset end = batches.next_offset;
+  TRY(log_.tiering().require_remote_producers());
   // The local markers come first, because retention may move them to the remote tier, but never back.
   const storage::LocalAborts local = TRY(log_.tiering().aborted_transactions(from, end));
   std::vector<AbortedTransaction> aborted =

@@ -9,8 +9,10 @@
 #include "storage/log/log_parts.h"
 #include "storage/log/tiering/copy_rule.h"
 #include "storage/log/tiering/remote_epochs.h"
+#include "storage/log/tiering/remote_producers.h"
 #include "storage/log/tiering/restart_point.h"
 #include "storage/log/tiering/segment_export.h"
+#include "storage/recovery/tiered_load.h"
 
 namespace cordwood::storage {
 namespace {
@@ -124,6 +126,26 @@ Result<void> LogTiering::restore_remote_epochs(std::span<const EpochEntry> epoch
     TRY(own.replace(joined, segments.log_start()));
   }
   return save_epochs();
+}
+
+Result<void> LogTiering::require_remote_producers() const {
+  if (parts_.segments.log_start() >= local_start_offset()) return {};
+  const LogContext& context = parts_.context;
+  if (!TRY(context.fs().exists(io::join(context.directory(), kRemoteProducersLost)))) return {};
+  return Error{Errc::locked,
+               fmt::format("{} waits for its producer snapshot from remote storage", context.partition().to_string())};
+}
+
+Result<void> LogTiering::restore_remote_producers(const RemotePrefix* prefix) {
+  if (prefix != nullptr) {
+    const RestartPoint point = TRY(decode_restart_point(*prefix));
+    TRY(replay_from_remote_producers(parts_, point.next_offset, point.producers));
+  }
+  const LogContext& context = parts_.context;
+  const FilesLock lock(parts_.segments.locks());
+  TRY(context.lifecycle().check_open());
+  TRY(context.fs().sync_directory(context.directory()));
+  return context.fs().remove_file(io::join(context.directory(), kRemoteProducersLost));
 }
 
 Result<void> LogTiering::save_epochs() {

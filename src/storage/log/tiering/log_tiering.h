@@ -114,6 +114,13 @@ class LogTiering {
   // epochs; io, no_space, closed.
   Result<void> restore_remote_epochs(std::span<const EpochEntry> epochs);
 
+  // Fails with Errc::locked from a load without the producer snapshot at the local start until
+  // restore_remote_producers(). The log may not know that remote records were aborted. Other errors: io.
+  Result<void> require_remote_producers() const;
+  // Rebuilds the producers, the snapshots and the transaction indexes from the snapshot of `prefix`, which must end at
+  // the first local segment. Null accepts the loss. Errors: corrupt, invalid; io, no_space, closed.
+  Result<void> restore_remote_producers(const RemotePrefix* prefix);
+
   // Brings both files with leader epochs up to date. They stand in for a lost checkpoint of the log start.
   // Errors: io, no_space, closed.
   Result<void> save_epochs();

@@ -352,6 +352,27 @@ TEST_F(TieredLog, ARecoveryWithoutTheSnapshotAtTheLocalStartStillHidesRemoteReco
   EXPECT_EQ(log_->last_stable_offset(), Offset{6});
 }
 
+TEST_F(TieredLog, TheRemoteSnapshotBringsBackProducersAndAborts) {
+  tier();
+  log_->roll().value();
+  close();
+  remove(path(4, kSnapshotSuffix));
+  remove(path(4, kTxnIndexSuffix));
+  remove(path(6, kSnapshotSuffix));
+  reopen(StopKind::unclean);
+  reopen(StopKind::unclean);
+  EXPECT_EQ(tiering().require_remote_producers().error().code, Errc::locked);
+  tiering().aborted_transactions({2}, {4}).value();
+  const RemotePrefix prefix = prefix_ending_with(remote_.at(1));
+  tiering().restore_remote_producers(&prefix).value();
+  for (int start = 0; start < 2; ++start) {
+    EXPECT_TRUE(tiering().require_remote_producers());
+    EXPECT_EQ(tiering().aborted_transactions({2}, {4}).value().aborted, (Aborts{{kTransactional, {2}}}));
+    EXPECT_TRUE(knows_first_batch(*log_));
+    reopen(StopKind::unclean);
+  }
+}
+
 TEST_F(TieredLog, TheCleanerLeavesTheMarkersOfRemoteRecords) {
   tier();
   log_->roll().value();
