@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/tiering/catalog_source.h"
+#include "storage/health/log_integrity.h"
 #include "storage/log/partition_log.h"
 #include "storage/log/retention_outlook.h"
 #include "storage/log/tiering/log_tiering.h"
@@ -25,7 +26,8 @@ remote_log::RetainedLog retained_log_of(const storage::PartitionLog& log, Timest
           .local_only_size = log.tiering().local_only().bytes,
           .now = now,
           .is_switched_off = config.is_tiering_switched_off(),
-          .local_only_start = std::max(uploaded_end, log.tiering().local_start_offset())};
+          .local_only_start = std::max(uploaded_end, log.tiering().local_start_offset()),
+          .is_only_replica = !log.integrity().is_watched()};
 }
 
 Offset expiring_end_in_both_tiers(const storage::PartitionLog& log, Uuid topic_id, const CatalogSource* catalogs,

@@ -4,12 +4,15 @@
 
 #include <algorithm>
 #include <atomic>
+#include <cstdint>
 #include <map>
 #include <memory>
+#include <stop_token>
 #include <string>
 
 #include "base/threads/stoppable_wait.h"
 #include "broker/broker_testing.h"
+#include "broker/replication/remote_tier.h"
 #include "broker/tiering/tasks/periodic_task.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/incremental_alter_configs.h"
@@ -51,9 +54,9 @@ class RemoteLogManagerTest : public testing::Test {
     }
   }
 
-  void alter(const Settings& settings) {
+  void alter(const Settings& settings, const std::string& name = "events", std::int8_t type = 2) {
     protocol::IncrementalAlterConfigsRequest request;
-    request.resources.push_back({.resource_type = 2, .resource_name = "events"});
+    request.resources.push_back({.resource_type = type, .resource_name = name});
     for (const auto& [key, value] : settings) request.resources.back().configs.push_back({.name = key, .value = value});
     ASSERT_EQ(broker->call<protocol::IncrementalAlterConfigsResponse>(request, 1)->responses.at(0).error_code,
               protocol::ErrorCode::NONE);
@@ -305,6 +308,76 @@ TEST_F(RemoteLogManagerTest, ALostPartitionDirectoryDoesNotTakeOldCopiesForItsNe
   store.faults->heal();
   broker->run_remote_tasks();
   EXPECT_EQ(stored_segments(), 4U);
+}
+
+TEST_F(RemoteLogManagerTest, TheCopiesOfLostRecordsAreReportedAndOutlastTheLogStart) {
+  start({{"retention.bytes", "100000"}});
+  close_segments(2);
+  broker->tier("events");
+  const io::Path directory = log().directory();
+  ASSERT_TRUE((*broker)->shut_down());
+  broker->files().remove_directory_tree(directory).value();
+  broker->restart();
+  close_segments(3);
+  broker->tier("events");
+  EXPECT_EQ(lines_with("events-0 has lost offsets 0 to 3"), 1);
+  alter({{"retention.bytes", "0"}});
+  broker->run_remote_tasks();
+  EXPECT_EQ(log().log_start_offset(), Offset{6});
+  EXPECT_EQ(stored_segments(), 2U);
+}
+
+TEST_F(RemoteLogManagerTest, UploadsWaitUntilALostSnapshotIsRestoredFromTheStore) {
+  start();
+  close_segments(1);
+  broker->tier("events");
+  const io::Path directory = log().directory();
+  ASSERT_TRUE((*broker)->shut_down());
+  broker->files().remove_file(io::join(directory, "00000000000000000002.snapshot")).value();
+  broker->restart();
+  close_segments(1);
+  broker->run_remote_tasks();
+  EXPECT_EQ(stored_segments(), 1U);
+  broker->advance({30'000});
+  broker->step_until([&] { return lines_with("was restored from remote storage") == 1; });
+  broker->run_remote_tasks();
+  EXPECT_EQ(stored_segments(), 2U);
+}
+
+TEST_F(RemoteLogManagerTest, CopiesWhoseDeletionMayHaveBegunDoNotCountAfterSwitchingOn) {
+  start();
+  close_segments(2);
+  broker->run_remote_tasks();
+  alter({{"max.message.bytes", "1"}}, kRemoteLogMetadataTopic);
+  alter({{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}});
+  broker->run_remote_tasks();
+  alter({{"remote.storage.enable", "true"}});
+  broker->tier("events");
+  EXPECT_EQ(log().tiering().local_start_offset(), Offset{0});
+
+  alter({{"max.message.bytes", "1000000"}}, kRemoteLogMetadataTopic);
+  broker->advance({500});
+  broker->step_until([&] { return totals().deleting_segments == 2 || totals().segments == 0; });
+  broker->tier("events");
+  EXPECT_EQ(log().tiering().local_start_offset(), Offset{4});
+  EXPECT_EQ(stored_segments(), 2U);
+}
+
+TEST_F(RemoteLogManagerTest, TheFollowersPoolTakesADynamicSize) {
+  start();
+  broker->start_options.remote_executor = nullptr;
+  broker->restart();
+  alter({{"remote.log.manager.follower.thread.pool.size", "3"}}, "", 4);
+  const auto running = std::make_shared<std::atomic<int>>(0);
+  std::stop_source release;
+  for (int i = 0; i < 3; ++i) {
+    manager().remote_tier().post(partition, [running, stop = release.get_token()](RemotePartition&) {
+      ++*running;
+      wait_unless_stopped(DurationMs{3'600'000}, stop);
+    });
+  }
+  broker->step_until([&] { return *running == 3; });
+  release.request_stop();
 }
 
 TEST_F(RemoteLogManagerTest, SwitchingOffAndOnCopiesTheLocalSegmentsAgain) {

@@ -45,6 +45,13 @@ Offset LogHistory::shared_end(std::span<const storage::EpochEntry> epochs, Offse
     shared = std::min(end, *end_of(epoch));
     if (shared < end) break;
   }
+  // A replica that fetched a compacted log starts each epoch at its first surviving record, so the starts may differ.
+  // Two logs that both have an epoch are still prefixes of that leader's log.
+  for (std::size_t i = 0; i < epochs.size() && shared <= last_offset; ++i) {
+    const Offset end = i + 1 < epochs.size() ? epochs[i + 1].start_offset : next(last_offset);
+    const std::optional<Offset> own_end = end_of(epochs[i].epoch);
+    if (own_end && epochs[i].start_offset < end) shared = std::max(shared, std::min(end, *own_end));
+  }
   return std::max(base_offset, std::min({shared, next(last_offset), log_end_}));
 }
 

@@ -5,7 +5,6 @@
 #include <map>
 #include <numeric>
 #include <span>
-#include <unordered_map>
 #include <utility>
 
 #include "remote_log/catalog/segment_tree.h"
@@ -38,11 +37,20 @@ bool lies_within_one_epoch(const LogHistory& history, const TreeSummary& summary
 
 }  // namespace
 
+ByteCount size_from(const RemoteSegment& segment, Offset offset) {
+  if (offset <= segment.base_offset) return segment.size;
+  if (offset > segment.last_offset) return {};
+  const auto count_from = [&](Offset from) { return static_cast<double>((segment.last_offset - from).value) + 1; };
+  return {static_cast<std::int64_t>(static_cast<double>(segment.size.value) * count_from(offset) /
+                                    count_from(segment.base_offset))};
+}
+
 struct PartitionCatalog::State {
   // Where the finished segments of an epoch have ended. Deletions lower neither offset.
   struct EpochEnds {
     Offset copied;
     Offset deleted;
+    Offset first_copied{INT64_MAX};
   };
   struct Match {
     const SegmentEntry* entry = nullptr;
@@ -74,8 +82,9 @@ struct PartitionCatalog::State {
 
   void raise_epoch_ends(const SegmentEntry& entry, Offset EpochEnds::* which) {
     for (std::size_t i = 0; i < entry.epochs().size(); ++i) {
-      Offset& end = epoch_ends[entry.epochs()[i].epoch].*which;
-      end = std::max(end, end_of_epoch(entry, i));
+      EpochEnds& ends = epoch_ends[entry.epochs()[i].epoch];
+      ends.*which = std::max(ends.*which, end_of_epoch(entry, i));
+      ends.first_copied = std::min(ends.first_copied, entry.epochs()[i].start_offset);
     }
   }
 
@@ -134,7 +143,8 @@ struct PartitionCatalog::State {
   }
 
   TopicIdPartition partition;
-  std::unordered_map<Uuid, SegmentTree::Node> nodes;  // each is in one of the two trees
+  // Each is in one of the two trees. Records choose the ids, so a hash table could be made to collide.
+  std::map<Uuid, SegmentTree::Node> nodes;
   SegmentTree finished;
   SegmentTree unfinished;
   std::map<LeaderEpoch, EpochEnds> epoch_ends;
@@ -217,6 +227,12 @@ void PartitionCatalog::visit_finished(Offset from, const Visitor& visit) const {
 
 void PartitionCatalog::visit_finished_before(LeaderEpoch epoch, const Visitor& visit) const {
   state_->visit_in(state_->finished, [epoch](const TreeSummary& s) { return s.min_epoch < epoch; }, visit);
+}
+
+void PartitionCatalog::visit_invalid(const LogHistory& history, const Visitor& visit) const {
+  state_->visit_in(
+      state_->finished, [&](const TreeSummary& s) { return !lies_within_one_epoch(history, s); },
+      [&](const RemoteSegment& segment) { return history.is_valid(segment) || visit(segment); });
 }
 
 void PartitionCatalog::visit_unfinished(const Visitor& visit) const {
@@ -308,14 +324,35 @@ Offset PartitionCatalog::retained_start(const LogHistory& history, Offset log_st
   return std::max(log_start, std::min({*deleted, local_start, first ? first->segment.base_offset : local_start}));
 }
 
-ByteCount PartitionCatalog::valid_size(const LogHistory& history) const {
+ByteCount PartitionCatalog::valid_size(const LogHistory& history, Offset end) const {
   ByteCount size = state_->totals.size;
-  state_->finished.walk([&](const TreeSummary& s) { return !lies_within_one_epoch(history, s); },
-                        [&](const SegmentEntry& entry) {
-                          if (shared_end_of(history, entry) <= entry.last_offset()) size -= entry.size();
-                          return true;
-                        });
+  Offset reached{0};
+  // A subtree whose segments all count in full is passed in one step.
+  const auto needs_visit = [&](const TreeSummary& s) {
+    if (s.may_overlap || s.min_base_offset < reached || s.max_last_offset >= end) return true;
+    if (!lies_within_one_epoch(history, s)) return true;
+    reached = next(s.max_last_offset);
+    return false;
+  };
+  state_->visit_in(state_->finished, needs_visit, [&](const RemoteSegment& segment) {
+    size -= segment.size;
+    if (segment.base_offset >= end || !history.is_valid(segment)) return true;
+    size += size_from(segment, reached);
+    reached = std::max(reached, next(segment.last_offset));
+    return true;
+  });
   return size;
+}
+
+std::vector<storage::EpochEntry> PartitionCatalog::copied_epochs() const {
+  std::vector<storage::EpochEntry> entries;
+  Offset lowest{INT64_MAX};
+  for (auto each = state_->epoch_ends.rbegin(); each != state_->epoch_ends.rend(); ++each) {
+    lowest = std::min(lowest, each->second.first_copied);
+    entries.push_back({each->first, lowest});
+  }
+  std::ranges::reverse(entries);
+  return entries;
 }
 
 std::optional<LeaderEpoch> PartitionCatalog::newest_epoch() const {

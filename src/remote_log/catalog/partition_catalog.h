@@ -39,6 +39,9 @@ struct CatalogTotals {
   bool operator==(const CatalogTotals&) const = default;
 };
 
+// The size of the records of `segment` from `offset` on, if all its offsets take the same space.
+ByteCount size_from(const RemoteSegment& segment, Offset offset);
+
 class PartitionCatalog {
  public:
   // Returns false to end the walk. It must not change the catalog.
@@ -66,6 +69,8 @@ class PartitionCatalog {
   void visit_finished(Offset from, const Visitor& visit) const;
   // Visits the finished segments that have an epoch older than `epoch`, by base offset.
   void visit_finished_before(LeaderEpoch epoch, const Visitor& visit) const;
+  // Visits the finished segments that are not valid in `history`, by base offset.
+  void visit_invalid(const LogHistory& history, const Visitor& visit) const;
   // Visits the segments that are being copied or deleted, by base offset.
   void visit_unfinished(const Visitor& visit) const;
 
@@ -97,8 +102,12 @@ class PartitionCatalog {
   // `log_start`, raised past the remote segments that are known to have been deleted. A leader may have deleted them
   // without this replica learning its log start. Unlike in Kafka, offsets that the catalog merely lacks do not count.
   Offset retained_start(const LogHistory& history, Offset log_start, Offset local_start) const;
-  // The size of the finished segments that are valid in `history`.
-  ByteCount valid_size(const LogHistory& history) const;
+  // The size of the finished segments that are valid in `history` and start before `end`. Where copies overlap, the
+  // later one counts only with size_from() the end of the earlier ones.
+  ByteCount valid_size(const LogHistory& history, Offset end = Offset{INT64_MAX}) const;
+  // For each epoch that any finished segment has had, the lowest offset that was copied in it or in a later epoch. A
+  // record of an earlier epoch from that offset on was abandoned. Ascending. Deletions do not change it.
+  std::vector<storage::EpochEntry> copied_epochs() const;
   // The newest epoch of any segment that has been finished.
   std::optional<LeaderEpoch> newest_epoch() const;
   // The entry with the newest epoch up to `limit` that a finished segment has for `offset`.

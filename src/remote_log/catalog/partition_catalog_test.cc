@@ -83,7 +83,8 @@ TEST(LogHistory, SharesAPrefixWithASegment) {
   EXPECT_EQ(shared({{2, 150}}, 250), 200) << "its epoch ended earlier";
   EXPECT_EQ(shared({{4, 200}, {5, 250}}, 290), 250) << "it continues in an unknown epoch";
   EXPECT_EQ(shared({{5, 250}}, 290), 250) << "it shares nothing";
-  EXPECT_EQ(shared({{4, 150}}, 250), 150) << "its epoch began later";
+  EXPECT_EQ(shared({{4, 150}}, 250), 251) << "compaction has removed the first records of its epoch";
+  EXPECT_EQ(shared({{2, 100}, {4, 150}}, 180), 181) << "it ends among those records";
   EXPECT_EQ(shared({{1, 50}}, 150), 100) << "an older epoch ran past the start of the first";
   EXPECT_EQ(shared({{6, 350}}, 450), 400) << "the log ends within it";
 }
@@ -175,8 +176,12 @@ TEST(PartitionCatalog, AgreesWithAScanAfterRandomChanges) {
       }
     }
     ASSERT_EQ(catalog.first_missing(history, from, {1200}), covered);
+    Offset counted{0};
     for (const RemoteSegment& each : all) {
-      if (history.is_valid(each)) valid += each.size;
+      if (history.is_valid(each)) {
+        valid += size_from(each, counted);
+        counted = std::max(counted, next(each.last_offset));
+      }
       if (history.shared_end(each.epochs, each.base_offset, each.last_offset) <= std::max(from, each.base_offset))
         continue;
       if (by_time == nullptr && each.max_timestamp >= time) by_time = &each;
@@ -197,7 +202,11 @@ TEST(SegmentTree, AWalkLooksAtFewOfManySegments) {
   TestCatalog source;
   std::deque<SegmentTree::Node> nodes;
   SegmentTree tree;
-  for (std::int64_t i = 0; i < kSegments; ++i) tree.insert(nodes.emplace_back(source.segment_of(10 * i, 10 * i + 9)));
+  for (std::int64_t i = 0; i < kSegments; ++i) {
+    RemoteSegment segment = source.segment_of(10 * i, 10 * i + 9);
+    segment.id = {segment.id.low, 0 - segment.id.low * 0x9e3779b97f4a7c15ULL};  // These collide in a common hash.
+    tree.insert(nodes.emplace_back(segment));
+  }
   for (std::int64_t time = 0; time < 10 * kSegments; time += 997) {
     int summaries = 0;
     tree.walk([&](const SegmentTree::Summary& s) { return ++summaries > 0 && s.max_timestamp.value >= time; },

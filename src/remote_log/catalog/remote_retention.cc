@@ -13,15 +13,6 @@ TimestampMs newest_time_of(const RemoteSegment& segment) {
   return segment.max_timestamp >= TimestampMs{0} ? segment.max_timestamp : segment.event_time;
 }
 
-ByteCount total_size_of(const PartitionCatalog& catalog, const RetainedLog& log) {
-  ByteCount size = catalog.valid_size(log.history) + log.local_only_size;
-  catalog.visit_finished(log.local_only_start, [&](const RemoteSegment& segment) {
-    if (segment.base_offset >= log.local_only_start && log.history.is_valid(segment)) size -= segment.size;
-    return true;
-  });
-  return size;
-}
-
 // Judges the unfinished segments in any order, and the finished ones from the oldest on. The catalog may change
 // between two verdicts.
 class RemoteRetentionWalk {
@@ -29,8 +20,10 @@ class RemoteRetentionWalk {
   RemoteRetentionWalk(const PartitionCatalog& catalog, const RetainedLog& log) : log_(log), log_start_(log.log_start) {
     const std::vector<storage::EpochEntry>& epochs = log.history.epochs();
     is_outdated_ = epochs.empty() || catalog.newest_epoch() > epochs.back().epoch;
+    if (log.is_only_replica) copied_epochs_ = catalog.copied_epochs();
     if (log.limits.deletes && log.limits.retention_bytes >= ByteCount{0}) {
-      excess_ = total_size_of(catalog, log) - log.limits.retention_bytes;
+      excess_ =
+          catalog.valid_size(log.history, log.local_only_start) + log.local_only_size - log.limits.retention_bytes;
     }
   }
 
@@ -57,15 +50,18 @@ class RemoteRetentionWalk {
       return verdict;
     }
     const bool is_valid = log_.history.is_valid(segment);
-    verdict.rule = rule_for_useless(segment);
+    const ByteCount size = is_valid ? size_from(segment, counted_end_) : ByteCount{0};
+    const bool is_kept = keeps_lost_records(segment, is_valid);
+    if (!is_kept) verdict.rule = rule_for_useless(segment);
     if (!verdict.is_deleted()) {
-      if (is_valid) {
-        apply_limits(verdict);
+      if (is_valid && !is_kept) {
+        apply_limits(verdict, size);
       } else {
         verdict.hold = RemoteHold::other_history;
       }
     }
-    if (is_valid && excess_) *excess_ -= segment.size;
+    if (is_valid) counted_end_ = std::max(counted_end_, next(segment.last_offset));
+    if (excess_) *excess_ -= size;
     return verdict;
   }
 
@@ -84,6 +80,16 @@ class RemoteRetentionWalk {
 
   bool is_of_newer_leader(const RemoteSegment& segment) const {
     return is_outdated_ || last_epoch_of(segment) > log_.history.epochs().back().epoch;
+  }
+
+  // The log forgets its epochs below the log start, so there only the later copies show that offsets were used again.
+  bool keeps_lost_records(const RemoteSegment& segment, bool is_valid) const {
+    if (!log_.is_only_replica || log_.is_switched_off) return false;
+    const auto later =
+        std::ranges::upper_bound(copied_epochs_, last_epoch_of(segment), {}, &storage::EpochEntry::epoch);
+    if (is_valid && (later == copied_epochs_.end() || later->start_offset > segment.last_offset)) return false;
+    const std::optional<TimestampMs> expiry = expiry_of(segment);
+    return !expiry || log_.now < *expiry;
   }
 
   // The rules for a segment that holds nothing that the log still has.
@@ -106,12 +112,13 @@ class RemoteRetentionWalk {
     }
   }
 
-  void apply_limits(RemoteVerdict& verdict) {
+  // `size` leaves out the records that older segments hold too.
+  void apply_limits(RemoteVerdict& verdict, ByteCount size) {
     const RemoteSegment& segment = verdict.segment;
     const std::optional<TimestampMs> expiry = expiry_of(segment);
     if (!has_kept_one_ && expiry && log_.now >= *expiry) {
       verdict.rule = RemoteRule::time;
-    } else if (!has_kept_one_ && excess_ && *excess_ > ByteCount{0} && *excess_ >= segment.size) {
+    } else if (!has_kept_one_ && excess_ && *excess_ > ByteCount{0} && *excess_ >= size) {
       verdict.rule = RemoteRule::size;
     }
     if (verdict.is_deleted()) {
@@ -128,7 +135,7 @@ class RemoteRetentionWalk {
     has_kept_one_ = true;
     latest_expiry_ = std::max(latest_expiry_, expiry.value_or(kNever));
     if (latest_expiry_ != kNever) verdict.expires_at = latest_expiry_;
-    if (excess_) verdict.expires_after = std::max(segment.size - *excess_, ByteCount{0});
+    if (excess_) verdict.expires_after = std::max(size - *excess_, ByteCount{0});
   }
 
   std::optional<TimestampMs> expiry_of(const RemoteSegment& segment) const {
@@ -145,6 +152,8 @@ class RemoteRetentionWalk {
   bool is_outdated_ = false;
   // By how much the log exceeds retention.bytes without the segments that have been judged. Absent without that limit.
   std::optional<ByteCount> excess_;
+  Offset counted_end_{0};  // of the valid segments that have been judged
+  std::vector<storage::EpochEntry> copied_epochs_;
   bool has_kept_one_ = false;
   TimestampMs latest_expiry_{INT64_MIN};  // of the segments that stay
 };
@@ -237,6 +246,7 @@ std::string describe_reason(const RemoteVerdict& verdict, const RetainedLog& log
     case RemoteHold::copying:
       return "its upload has not finished";
     case RemoteHold::other_history:
+      if (log.is_only_replica) return "the log has lost some of its records, so it stays at least for retention.ms";
       return "some of its records are not in this replica's history, so it stays until the log start has passed it";
     case RemoteHold::newer_leader:
       return "the catalog has a leader epoch that this replica does not know";

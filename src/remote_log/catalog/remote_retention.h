@@ -3,7 +3,8 @@
 //
 // Finished segments are judged from the oldest on, and the first valid one that must stay keeps all later ones. The
 // comparisons are Kafka's. Unlike in Kafka, retention.ms and retention.bytes apply only if cleanup.policy has `delete`,
-// and an abandoned copy is deleted as soon as other copies hold its records.
+// an abandoned copy is deleted as soon as other copies hold its records, overlapping copies count once, and the copies
+// of records that the only replica has lost stay until retention.ms expires them.
 #pragma once
 
 #include <cstddef>
@@ -57,6 +58,8 @@ struct RetainedLog {
   // Where those local segments begin. A copy from here on does not add to the size, because its records count already.
   // Such copies are those that a restored broker has inherited, and those after a gap.
   Offset local_only_start{INT64_MAX};
+  // No election can have abandoned records of such a log. A segment of another history has records that the disk lost.
+  bool is_only_replica = false;
 };
 
 // The limits for RetainedLog.

@@ -156,6 +156,35 @@ TEST_F(RemoteRetention, AnAbandonedHistoryStaysUntilItsEpochIsTrimmed) {
   EXPECT_EQ(plan(), "start 100, 3 old_epochs");
 }
 
+TEST_F(RemoteRetention, OverlappingCopiesCountOnce) {
+  catalog.copy(50, 249);
+  log.limits.retention_bytes = {350};
+  EXPECT_EQ(plan(), "start 0");
+  log.limits.retention_bytes = {101};
+  EXPECT_EQ(plan(), "start 100, 1 size");
+  log.limits.retention_bytes = {100};
+  EXPECT_EQ(plan(), "start 250, 1 size, 4 size");
+}
+
+TEST_F(RemoteRetention, RecordsThatTheOnlyReplicaHasLostStayUntilTheyExpire) {
+  log.is_only_replica = true;
+  RemoteSegment reused = catalog.segment_of(100, 249, {{1, 100}});
+  reused.max_timestamp = {999};
+  reused = catalog.copy(reused);
+  log.history = test_history({{0, 0}, {1, 100}}, 280);
+  log.limits.retention_bytes = {0};
+  EXPECT_EQ(plan(), "start 250, 1 size, 4 size");
+  catalog.remove(segments[0]);
+  catalog.remove(reused);
+  log.history = test_history({{1, 250}}, 280);
+  log.log_start = {250};
+  EXPECT_EQ(plan(), "start 250");
+  log.limits.retention_ms = {750};
+  EXPECT_EQ(plan(), "start 250, 2 log_start");
+  log.is_switched_off = true;
+  EXPECT_EQ(plan(), "start 250, 2 switched_off, 3 switched_off");
+}
+
 TEST_F(RemoteRetention, LostEpochsOrALostLogDeleteNothing) {
   log.history = test_history({{5, 300}}, 350);
   log.log_start = {10};

@@ -14,12 +14,8 @@ bool precedes(const TreeNode& a, const TreeNode& b) {
   return std::pair(a.entry.base_offset(), a.entry.id()) < std::pair(b.entry.base_offset(), b.entry.id());
 }
 
-// SplitMix64's finalizer, so that even consecutive ids give a balanced tree.
-std::uint64_t priority_of(const TreeNode& node) {
-  std::uint64_t bits = node.entry.id().high * 0x9e3779b97f4a7c15ULL + node.entry.id().low;
-  bits = (bits ^ (bits >> 30)) * 0xbf58476d1ce4e5b9ULL;
-  bits = (bits ^ (bits >> 27)) * 0x94d049bb133111ebULL;
-  return bits ^ (bits >> 31);
+int height_of(const TreeNode* tree) {
+  return tree != nullptr ? tree->summary.height : 0;
 }
 
 TreeNode* summarized(TreeNode* node) {
@@ -30,6 +26,10 @@ TreeNode* summarized(TreeNode* node) {
     summary.is_contiguous = summary.is_contiguous && child->summary.is_contiguous &&
                             child->summary.min_base_offset <= next(summary.max_last_offset) &&
                             summary.min_base_offset <= next(child->summary.max_last_offset);
+    summary.may_overlap = summary.may_overlap || child->summary.may_overlap ||
+                          (child->summary.min_base_offset <= summary.max_last_offset &&
+                           summary.min_base_offset <= child->summary.max_last_offset);
+    summary.height = std::max(summary.height, static_cast<std::uint8_t>(child->summary.height + 1));
     summary.min_base_offset = std::min(summary.min_base_offset, child->summary.min_base_offset);
     summary.max_last_offset = std::max(summary.max_last_offset, child->summary.max_last_offset);
     summary.max_timestamp = std::max(summary.max_timestamp, child->summary.max_timestamp);
@@ -40,41 +40,49 @@ TreeNode* summarized(TreeNode* node) {
   return node;
 }
 
-// Returns the nodes before `pivot` and those after it. `pivot` itself is left out.
-std::pair<TreeNode*, TreeNode*> split_tree(TreeNode* tree, const TreeNode& pivot) {
-  if (tree == nullptr) return {};
-  if (tree == &pivot) return {tree->left, tree->right};
-  if (precedes(*tree, pivot)) {
-    const auto [before, after] = split_tree(tree->right, pivot);
-    tree->right = before;
-    return {summarized(tree), after};
-  }
-  const auto [before, after] = split_tree(tree->left, pivot);
-  tree->left = after;
-  return {before, summarized(tree)};
+using TreeSide = TreeNode* TreeNode::*;
+
+// Makes the child on the side `up` the root.
+TreeNode* rotated(TreeNode* tree, TreeSide up, TreeSide down) {
+  TreeNode* const root = tree->*up;
+  tree->*up = root->*down;
+  root->*down = summarized(tree);
+  return summarized(root);
 }
 
-TreeNode* join_trees(TreeNode* before, TreeNode* after) {
-  if (before == nullptr) return after;
-  if (after == nullptr) return before;
-  if (priority_of(*before) > priority_of(*after)) {
-    before->right = join_trees(before->right, after);
-    return summarized(before);
-  }
-  after->left = join_trees(before, after->left);
-  return summarized(after);
+// The heights of the two subtrees may differ by two.
+TreeNode* rebalanced(TreeNode* tree) {
+  TreeSide high = &TreeNode::left;
+  TreeSide low = &TreeNode::right;
+  if (height_of(tree->*high) < height_of(tree->*low)) std::swap(high, low);
+  TreeNode* const child = tree->*high;
+  if (child == nullptr || height_of(child) - height_of(tree->*low) < 2) return summarized(tree);
+  if (height_of(child->*high) < height_of(child->*low)) tree->*high = rotated(child, low, high);
+  return rotated(tree, high, low);
 }
 
 TreeNode* with_node(TreeNode* tree, TreeNode& node) {
-  if (tree == nullptr || priority_of(node) > priority_of(*tree)) {
-    const auto [before, after] = split_tree(tree, node);
-    node.left = before;
-    node.right = after;
+  if (tree == nullptr) {
+    node.left = node.right = nullptr;
     return summarized(&node);
   }
   TreeNode*& side = precedes(node, *tree) ? tree->left : tree->right;
   side = with_node(side, node);
-  return summarized(tree);
+  return rebalanced(tree);
+}
+
+TreeNode* without_node(TreeNode* tree, const TreeNode& node) {
+  if (tree != &node) {
+    TreeNode*& side = precedes(node, *tree) ? tree->left : tree->right;
+    side = without_node(side, node);
+    return rebalanced(tree);
+  }
+  if (tree->right == nullptr) return tree->left;
+  TreeNode* successor = tree->right;
+  while (successor->left != nullptr) successor = successor->left;
+  successor->right = without_node(tree->right, *successor);
+  successor->left = tree->left;
+  return rebalanced(successor);
 }
 
 }  // namespace
@@ -94,8 +102,7 @@ void SegmentTree::insert(Node& node) {
 }
 
 void SegmentTree::erase(const Node& node) {
-  const auto [before, after] = split_tree(root_, node);
-  root_ = join_trees(before, after);
+  root_ = without_node(root_, node);
 }
 
 }  // namespace cordwood::remote_log

@@ -1,10 +1,12 @@
 // Segments in the order of their base offsets, with a summary of every subtree.
 //
 // Segments overlap, and their timestamps are in no order, so a sorted list cannot be searched. A walk of this tree
-// skips the subtrees whose summary rules out a match. The tree is a treap whose priorities are hashes of the segment
-// ids, so it is balanced without a source of randomness. It links nodes that its caller owns.
+// skips the subtrees whose summary rules out a match. It is an AVL tree, so no choice of ids or offsets can unbalance
+// it. It links nodes that its caller owns.
 // Thread safety: const methods may run concurrently.
 #pragma once
+
+#include <cstdint>
 
 #include "base/types.h"
 #include "remote_log/catalog/segment_entry.h"
@@ -21,6 +23,8 @@ class SegmentTree {
     LeaderEpoch max_epoch;
     bool may_have_txn_index = false;
     bool is_contiguous = true;  // if set, the segments leave out no offset between the two bounds
+    bool may_overlap = false;   // if not set, no two segments have an offset in common
+    std::uint8_t height = 1;
 
     static Summary of(const SegmentEntry& entry);
   };

@@ -80,7 +80,9 @@ Result<std::optional<Copier::DueSegment>> Copier::find_due() const {
   storage::LogTiering& tiering = replica_->log().tiering();
   const std::uint64_t truncations = tiering.truncations();
   const std::vector<storage::UploadCandidate> candidates = TRY(tiering.upload_candidates(context().env.clock.now()));
-  if (candidates.empty() || replica_->is_discarding_copies) return std::optional<DueSegment>();
+  if (candidates.empty() || replica_->is_discarding_copies()) return std::optional<DueSegment>();
+  // The copy would get an incomplete producer snapshot and transaction index.
+  TRY(tiering.require_remote_producers());
   return std::optional(DueSegment{candidates.front(), truncations});
 }
 

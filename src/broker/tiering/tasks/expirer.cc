@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <utility>
 
@@ -22,6 +23,17 @@ bool relies_on_log_start(RemoteRule rule) {
   return rule != RemoteRule::unfinished_deletion && rule != RemoteRule::abandoned_copy;
 }
 
+// A write that failed may still happen, so it is repeated until it is read back, also after the task has ended.
+void repeat_discarding(const TaskContext& context, const std::shared_ptr<TieredReplica>& replica,
+                       const std::vector<remote_log::RemoteSegment>& segments) {
+  context.control.after(kIncompleteSelectionPause, [&context, replica, segments] {
+    begin_removal(context, segments, [&context, replica, segments](const Result<void>& begun) {
+      if (!begun) return repeat_discarding(context, replica, segments);
+      replica->set_discarding_copies(false);
+    });
+  });
+}
+
 }  // namespace
 
 Expirer::Expirer(const TaskContext& context, std::shared_ptr<TieredReplica> replica)
@@ -36,21 +48,37 @@ void Expirer::run() {
 }
 
 void Expirer::on_selected(Result<Selection> selection) {
+  if (selection && selection->is_discarding) return begin_discarding(selection->segments);
   if (!selection || selection->segments.empty() || is_cancelled()) {
-    replica_->is_discarding_copies = false;
     if (!selection) return finish(selection.error());
     return selection->is_incomplete ? finish_and_resume_after(kIncompleteSelectionPause) : finish();
   }
   remove_segments(context(), std::move(selection->segments), stop_token(),
                   keep_alive([this](const Result<void>& removed) {
-                    replica_->is_discarding_copies = false;
                     if (!removed) return finish(removed);
                     clear_failure();
                     run();
                   }));
 }
 
+// The next selection finds the segments as unfinished deletions.
+void Expirer::begin_discarding(const std::vector<remote_log::RemoteSegment>& segments) {
+  if (is_cancelled() || !replica_->log().config().is_tiering_switched_off()) {
+    replica_->set_discarding_copies(false);
+    return finish();
+  }
+  begin_removal(context(), segments, keep_alive([this, segments](const Result<void>& begun) {
+                  if (!begun) {
+                    repeat_discarding(context(), replica_, segments);
+                    return finish(begun);
+                  }
+                  replica_->set_discarding_copies(false);
+                  run();
+                }));
+}
+
 Result<Expirer::Selection> Expirer::select() {
+  if (replica_->is_discarding_copies()) return Selection{.is_incomplete = true};
   storage::PartitionLog& log = replica_->log();
   // The size of the log depends on the highest remote offset. Without it, copied segments would count twice.
   TRY(replica_->update_log(context().catalog));
@@ -60,6 +88,7 @@ Result<Expirer::Selection> Expirer::select() {
   TRY(restore_log_start());
 
   const remote_log::RetainedLog retained = retained_log_of(log, context().env.clock.now());
+  report_lost_records(retained);
   // The log moves its start by itself when tiering is switched off.
   if (retained.is_switched_off && retained.log_start < log.tiering().local_start_offset()) return Selection{};
   const std::optional<Offset> highest = log.tiering().highest_remote_offset();
@@ -97,7 +126,8 @@ Result<Expirer::Selection> Expirer::select() {
   };
   if (!std::ranges::all_of(selection.segments, is_unfinished)) {
     TRY(context().logs.save_log_start(log));
-    replica_->is_discarding_copies = retained.is_switched_off;
+    selection.is_discarding = retained.is_switched_off;
+    replica_->set_discarding_copies(selection.is_discarding);
   }
   return selection;
 }
@@ -119,6 +149,29 @@ Expirer::Selection Expirer::take_allowed(const remote_log::RetentionPlan& plan,
     selection.segments.push_back(verdict.segment);
   }
   return selection;
+}
+
+// A log loses records only while it is closed, so once for each leader epoch is enough.
+void Expirer::report_lost_records(const remote_log::RetainedLog& log) {
+  if (!log.is_only_replica || log.is_switched_off || std::exchange(has_sought_lost_records_, true)) return;
+  Offset from{INT64_MAX};
+  Offset last{-1};
+  LeaderEpoch epoch{-1};
+  context().catalog.query(replica_->id(), [&](const remote_log::PartitionCatalog& segments) {
+    segments.visit_invalid(log.history, [&](const remote_log::RemoteSegment& segment) {
+      from = std::min(from, log.history.shared_end(segment.epochs, segment.base_offset, segment.last_offset));
+      last = std::max(last, segment.last_offset);
+      if (!segment.epochs.empty()) epoch = std::max(epoch, segment.epochs.back().epoch);
+      return true;
+    });
+  });
+  if (from > last) return;
+  context().env.logger.error(
+      "{} has lost offsets {} to {} from its disk, and gives them to new records. Remote storage keeps the lost "
+      "records "
+      "until retention.ms expires them. To recover them into another data directory, run `cordwood import DIR {} "
+      "--max-leader-epoch {}` with this store",
+      replica_->id().name.to_string(), from, last, replica_->id().name.topic, epoch);
 }
 
 // An earlier leader may have deleted segments without this replica learning the log start.

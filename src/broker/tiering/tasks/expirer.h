@@ -22,18 +22,22 @@ class Expirer final : public PeriodicTask {
   struct Selection {
     std::vector<remote_log::RemoteSegment> segments;
     bool is_incomplete = false;  // more can be selected soon
+    bool is_discarding = false;  // it has set TieredReplica::is_discarding_copies()
   };
 
   void run() override;
   void on_selected(Result<Selection> selection);
+  void begin_discarding(const std::vector<remote_log::RemoteSegment>& segments);
   // These run on the replica's lane.
   Result<Selection> select();
+  void report_lost_records(const remote_log::RetainedLog& log);
   Result<void> restore_log_start();
   Result<void> advance_log_start(Offset to) const;
   Selection take_allowed(const remote_log::RetentionPlan& plan, const remote_log::RetainedLog& log) const;
 
   const std::shared_ptr<TieredReplica> replica_;
   bool has_warned_of_gap_ = false;
+  bool has_sought_lost_records_ = false;
 };
 
 }  // namespace cordwood::broker::tiering

@@ -7,9 +7,11 @@
 
 namespace cordwood::broker::tiering {
 
-PartitionTasks::PartitionTasks(const TaskContext& context, std::shared_ptr<Partition> partition)
+PartitionTasks::PartitionTasks(const TaskContext& context, std::shared_ptr<Partition> partition,
+                               const PartitionTasks* earlier)
     : context_(context),
-      replica_(std::make_shared<TieredReplica>(std::move(partition), context.shared_store)),
+      replica_(std::make_shared<TieredReplica>(std::move(partition), context.shared_store,
+                                               earlier != nullptr ? earlier->replica_.get() : nullptr)),
       role_(replica_->partition().leadership()) {
   if (role_.is_leader) {
     copier_ = std::make_shared<Copier>(context, replica_);

@@ -16,8 +16,8 @@ namespace cordwood::broker::tiering {
 
 class PartitionTasks : public std::enable_shared_from_this<PartitionTasks> {
  public:
-  // Takes the role that the partition has at this moment.
-  PartitionTasks(const TaskContext& context, std::shared_ptr<Partition> partition);
+  // Takes the role that the partition has at this moment. `earlier` are the tasks that these replace, or null.
+  PartitionTasks(const TaskContext& context, std::shared_ptr<Partition> partition, const PartitionTasks* earlier);
 
   void start();
   void cancel();

@@ -18,7 +18,8 @@ void TaskTable::review(const TopicPartition& name) {
   const std::shared_ptr<PartitionTasks> old = find(name);
   if (old && is_wanted && old->fit(*partition)) return;
   if (old) old->cancel();
-  std::shared_ptr<PartitionTasks> fresh = is_wanted ? std::make_shared<PartitionTasks>(context_, partition) : nullptr;
+  std::shared_ptr<PartitionTasks> fresh =
+      is_wanted ? std::make_shared<PartitionTasks>(context_, partition, old.get()) : nullptr;
   if (fresh) fresh->start();
   const MutexLock lock(mu_);
   if (fresh) {

@@ -19,7 +19,7 @@ Result<void> TieredReplica::update_log(const CatalogSource& catalog) const {
   const Trust trusted = trust();
   std::optional<Offset> highest;
   const CatalogState state = catalog.query(id_, [&](const remote_log::PartitionCatalog& segments) {
-    if (!is_discarding_copies) highest = highest_offset(segments, history, local_start, known, trusted);
+    if (!is_discarding_copies()) highest = highest_offset(segments, history, local_start, known, trusted);
   });
   if (state != CatalogState::ready) return catalog_not_ready();
   if (highest != known) tiering.set_highest_remote_offset(highest, truncations);

@@ -20,15 +20,19 @@ namespace cordwood::broker::tiering {
 
 class TieredReplica {
  public:
-  TieredReplica(std::shared_ptr<Partition> partition, remote_log::SharedStoreMark shared_store)
+  // `earlier` is the same replica in its previous role, or null.
+  TieredReplica(std::shared_ptr<Partition> partition, remote_log::SharedStoreMark shared_store,
+                const TieredReplica* earlier)
       : partition_(std::move(partition)),
         id_{partition_->topic_id(), partition_->name()},
-        shared_store_(shared_store) {}
+        shared_store_(shared_store),
+        is_discarding_(earlier != nullptr ? earlier->is_discarding_ : std::make_shared<std::atomic<bool>>(false)) {}
 
   const remote_log::TopicIdPartition& id() const { return id_; }
   Partition& partition() const { return *partition_; }
   storage::PartitionLog& log() const { return *partition_->log(); }
-  const void* lane() const { return this; }
+  // It is the same in all roles.
+  const void* lane() const { return is_discarding_.get(); }
   bool leads() const { return partition_->check_leader(-1) == protocol::ErrorCode::NONE; }
 
   // Tells the log how far the catalog's copies reach, and gives it back the leader epochs that it has lost.
@@ -46,8 +50,10 @@ class TieredReplica {
   std::optional<Offset> replicated_log_start() const;
 
   // Set while the copies of local segments are being deleted because tiering was switched off. If it is switched on
-  // again meanwhile, the catalog still shows these copies, but the log must not count on them.
-  std::atomic<bool> is_discarding_copies = false;
+  // again meanwhile, the catalog still shows these copies, but the log must not count on them. It outlasts a change of
+  // the role, so this broker keeps the records even if another replica has counted on the copies.
+  bool is_discarding_copies() const { return *is_discarding_; }
+  void set_discarding_copies(bool is_discarding) { *is_discarding_ = is_discarding; }
 
  private:
   Result<void> restore_epochs(const CatalogSource& catalog) const;
@@ -55,6 +61,7 @@ class TieredReplica {
   const std::shared_ptr<Partition> partition_;
   const remote_log::TopicIdPartition id_;
   const remote_log::SharedStoreMark shared_store_;
+  const std::shared_ptr<std::atomic<bool>> is_discarding_;
 };
 
 }  // namespace cordwood::broker::tiering
