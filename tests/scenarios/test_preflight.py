@@ -200,7 +200,7 @@ def test_golden_record_types_are_those_in_the_jars_of_kafka():
     }
     lines = []
     for topic, module in jars.items():
-        (path,) = libs.glob(f"kafka-{module}-[0-9]*.jar")
+        (path,) = libs.glob(f"kafka-{module}-[0-9]*[0-9].jar")
         with zipfile.ZipFile(path) as jar:
             definitions = [jar.read(name).decode() for name in jar.namelist() if name.endswith(".json")]
         types = {
