@@ -29,9 +29,12 @@ void PartitionWaiters::erase_removed() {
 }
 
 void PartitionWaiters::wake(PartitionChanges changes, Offset high_watermark) {
+  // A waiter without any interest waits for a change of role.
+  const bool is_all = changes.log_end && changes.high_watermark && changes.low_watermark;
   const auto is_due = [&](const Waiter& waiter) {
     return waiter.wake &&
-           ((changes.log_end && waiter.interest.log_end) || (changes.low_watermark && waiter.interest.low_watermark) ||
+           (is_all || (changes.log_end && waiter.interest.log_end) ||
+            (changes.low_watermark && waiter.interest.low_watermark) ||
             (changes.high_watermark && waiter.interest.high_watermark && high_watermark >= waiter.min_high_watermark));
   };
   std::vector<BoundFunction> woken;

@@ -26,6 +26,16 @@ TEST(PartitionWaiters, RunsThoseThatRemainOnceAndInOrder) {
   EXPECT_EQ(woken, (std::vector{2, 5, 8, 9}));
 }
 
+TEST(PartitionWaiters, OnlyAChangeOfRoleWakesAWaiterWithoutInterests) {
+  PartitionWaiters waiters;
+  int woken = 0;
+  waiters.add({}, Offset{0}, BoundFunction([&] { ++woken; }));
+  waiters.wake({.log_end = true, .high_watermark = true}, Offset{100});
+  EXPECT_EQ(woken, 0);
+  waiters.wake_all();
+  EXPECT_EQ(woken, 1);
+}
+
 TEST(PartitionWaiters, AWaiterMayAddAndWakeAnother) {
   PartitionWaiters waiters;
   int inner = 0;
