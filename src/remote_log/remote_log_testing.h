@@ -123,6 +123,7 @@ class SegmentMaker {
                       .max_timestamp = segment.closed.max_timestamp,
                       .epochs = epochs_,
                       .txn_index_empty = aborted_.empty(),
+                      .txn_index_crc = txn_index_crc_of(segment.closed.companions.txn_index),
                       .state = SegmentState::copy_finished,
                       .broker = {1},
                       .event_time = kFirstTime};

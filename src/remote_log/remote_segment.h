@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/result.h"
 #include "base/types.h"
 #include "base/uuid.h"
 #include "storage/checkpoint_file.h"
@@ -31,8 +32,9 @@ struct RemoteSegment {
   Offset last_offset;
   ByteCount size;  // of the .log file, before any compression or encryption
   TimestampMs max_timestamp = kNoTimestamp;
-  std::vector<storage::EpochEntry> epochs;  // ascending; the first starts at base_offset
-  bool txn_index_empty = false;             // if set, no transaction is aborted in this segment
+  std::vector<storage::EpochEntry> epochs;     // ascending; the first starts at base_offset
+  bool txn_index_empty = false;                // if set, no transaction is aborted in this segment
+  std::optional<std::uint32_t> txn_index_crc;  // CRC-32C; absent without an index, and in Kafka's uploads
   std::optional<ByteVector> custom_metadata;
   SegmentState state = SegmentState::copy_started;
   NodeId broker;           // the writer of the last record
@@ -45,5 +47,10 @@ struct RemoteSegment {
 const char* to_string(SegmentState state);
 // Names the segment, its partition and its offsets, for messages.
 std::string describe(const RemoteSegment& segment);
+
+// The value of RemoteSegment::txn_index_crc for an upload with this transaction index.
+std::optional<std::uint32_t> txn_index_crc_of(const std::optional<ByteVector>& txn_index);
+// Fails with Errc::corrupt if the segment has a checksum that its stored transaction index does not match.
+Result<void> check_txn_index_crc(const RemoteSegment& segment, BytesView txn_index);
 
 }  // namespace cordwood::remote_log

@@ -13,7 +13,7 @@ import tiered
 import wire
 from cluster import CORDWOOD, KAFKA
 from cluster_node import ClusterNode, random_id
-from record_batch import read_batches
+from record_batch import crc32c, read_batches
 from tiered import EARLIEST, LATEST, MAX_TIMESTAMP, SEGMENT_BYTES, Topic, Transactions
 
 pytestmark = [pytest.mark.kafka, pytest.mark.long]
@@ -42,6 +42,12 @@ def combined_node(folder, product):
 
 def stored_base_offsets(node, topic):
     return [int(path.name[:20]) for path in tiered.stored_files(node.data.parent / "archive", topic.name, ".log")]
+
+
+def catalog_checksums(topic):
+    """Returns the checksums of transaction indexes that the catalog has, by base offset."""
+    segments = tiered.remote_segments(topic.broker, topic.name)
+    return {each["start_offset"]: each["txn_index_crc"] for each in segments if each["txn_index_crc"] != -1}
 
 
 def expire_until(topic, end_offset):
@@ -79,6 +85,8 @@ def test_a_tiered_topic_changes_hands_after_stops_and_kills(tmp_path):
     for term, (end, successor) in enumerate(handovers):
         uploaded_end = leave_work()
         start = topic.offset(EARLIEST)
+        # Kafka must read records that have Cordwood's tagged field.
+        assert successor is CORDWOOD or catalog_checksums(topic)
         end()
         node.start(successor)
         assert node.properties.read_bytes() == properties
@@ -168,10 +176,12 @@ def uploaded_files(node, topic):
 
 
 def metadata_by_segment(topic):
-    """Returns the records of each segment in order, without their random id and their time."""
+    """Returns the records of each segment in order, without their random id, their time and Cordwood's checksum."""
     segments = {}
     for record in tiered.metadata_records(topic.broker, topic.name):
         del record["event_timestamp_ms"]
+        if record.get("txn_index_empty") is False:
+            del record["txn_index_crc"]
         segments.setdefault(record["remote_log_segment_id"].pop("id"), []).append(record)
     return list(segments.values())
 
@@ -235,6 +245,7 @@ def observe(node, topics):
     seen = {
         "uploaded files": uploaded_files(node, remote),
         "metadata of uploads": metadata_by_segment(remote),
+        "checksums": catalog_checksums(remote),
         "new topics": {str(each): create_response(remote, each) for each in NEW_TOPIC_SETTINGS},
         "rejected changes": {str(each): remote.alter(each) for each in REJECTED_CHANGES},
         "fetches": {(at, committed): first_batch(remote, at, committed) for at in range(end) for committed in (0, 1)},
@@ -324,3 +335,11 @@ def observations(tmp_path_factory):
 def test_both_treat_a_directory_alike(observations, subject):
     assert observations[KAFKA][subject]
     assert observations[CORDWOOD][subject] == observations[KAFKA][subject]
+
+
+def test_only_cordwood_records_the_checksum_of_each_transaction_index(observations):
+    files = observations[KAFKA]["uploaded files"]
+    expected = {int(base): crc32c(data) for (_, base, suffix), data in files.items() if suffix == ".txnindex"}
+    assert expected
+    assert observations[CORDWOOD]["checksums"] == expected
+    assert observations[KAFKA]["checksums"] == {}

@@ -260,6 +260,15 @@ def test_verify_lists_missing_corrupt_and_orphaned_objects(node, cordwood):
     assert [kind for kind, _ in found[4:]] == ["corrupt_object"]
 
 
+def test_verify_finds_changes_that_no_checksum_of_kafka_covers(node, cordwood):
+    logs = node.remote_logs()
+    flip(logs[0], 13)  # The leader epoch of the first batch.
+    flip(next(path for log in logs[1:] if (path := log.with_suffix(".txnindex")).exists()), 9)  # A producer id.
+    done = cordwood("verify", node.partition, *node.store, check=False)
+    assert done.returncode == 1
+    assert "has leader epoch" in done.stdout and "its transaction index has CRC" in done.stdout
+
+
 def test_verify_finds_offsets_in_neither_tier(node, cordwood):
     for path in node.data.glob(f"{tiered.METADATA_TOPIC}-*/0*"):
         path.write_bytes(b"")

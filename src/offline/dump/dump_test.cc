@@ -129,6 +129,10 @@ TEST(RecordDecoders, ShowRemoteLogMetadataAsKafkaDoes) {
             "RemoteLogSegmentMetadataSnapshot{segmentId=AAAAAAAAAAMAAAAAAAAABA, startOffset=0, endOffset=100, maxTimestampMs=-1, "
             "segmentLeaderEpochs={0=0, 7=12}, segmentSizeInBytes=1024, customMetadata=Optional.empty, state=DELETE_SEGMENT_FINISHED, "
             "txnIdxEmpty=false}");
+  // Kafka does not show the checksum of the transaction index, which has tag 10000.
+  const std::string untagged = "010300000000000000000300000000000000040000000000000000000000000000006400000001ffffffffffffffff"
+                               "000000000000000a030000000000000000000000000000000007000000000000000c00000004000003";
+  EXPECT_EQ(shown_value(*decoder, hex(untagged + "01904e0800000000e3069283")), shown_value(*decoder, hex(untagged + "00")));
   EXPECT_EQ(shown_value(*decoder, hex("01010004666f6f000000000000000100000000000000020000000300000000000000000300000000000000040000000001"
                                       "000000000000000502010100")),
             "RemoteLogSegmentMetadataUpdate{remoteLogSegmentId=RemoteLogSegmentId{topicIdPartition=AAAAAAAAAAEAAAAAAAAAAg:foo-3, "

@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "datadir/record_walk.h"
+#include "remote_log/reading/batch_epochs.h"
 #include "storage/checkpoint_file.h"
 #include "storage/index/index_followers.h"
 #include "storage/index/txn_index_audit.h"
@@ -37,9 +39,12 @@ Result<void> check_stored_size(const remote_log::StoredSegment& stored, ByteCoun
 // Follows the batches of a segment with the classes that check a local one.
 class RemoteSegmentAudit {
  public:
-  RemoteSegmentAudit(const remote_log::RemoteSegment& segment, ByteVector offset_index, ByteVector time_index,
-                     storage::TxnIndexContent txn_index, RemoteDepth depth)
+  RemoteSegmentAudit(const remote_log::RemoteSegment& segment, const remote_log::StoredSegment& stored,
+                     ByteVector offset_index, ByteVector time_index, storage::TxnIndexContent txn_index,
+                     RemoteDepth depth, std::stop_token stop)
       : segment_(segment),
+        stored_(stored),
+        stop_(std::move(stop)),
         depth_(depth),
         offsets_(std::move(offset_index), segment.base_offset),
         times_(std::move(time_index), segment.base_offset),
@@ -60,6 +65,7 @@ class RemoteSegmentAudit {
     const std::vector<Damage> skipped = TRY(walk_entries(log, FilePosition{0}, end, segment_.base_offset, visit));
     TRY(std::move(seen));
     if (position_ != end) return log_fault(skipped.empty() ? "no batch starts here" : skipped.front().why);
+    TRY(check_previous_epoch(std::nullopt));
 
     offsets_.finish();
     times_.finish(storage::TimeIndexFollower::State::closed);
@@ -78,6 +84,11 @@ class RemoteSegmentAudit {
     return remote_fault(fmt::format("position {} of the log", position_), why);
   }
 
+  Result<void> check_previous_epoch(const std::optional<storage::BatchInfo>& successor) const {
+    if (!previous_) return {};
+    return remote_log::check_batch_epoch(segment_, stored_, *previous_, successor, stop_);
+  }
+
   Result<void> see(BytesView entry, const record::EntryInfo& info) {
     if (info.base_offset < next_offset_ || info.base_offset > info.last_offset ||
         info.last_offset > segment_.last_offset) {
@@ -88,6 +99,8 @@ class RemoteSegmentAudit {
       if (!walked) return log_fault(walked.error().message());
     }
     const storage::BatchInfo batch = TRY(storage::describe_batch(entry, position_));
+    TRY(check_previous_epoch(batch));
+    previous_ = batch;
     offsets_.see(batch);
     times_.see(batch);
     if (info.header) transactions_.see(*info.header, entry);
@@ -98,12 +111,15 @@ class RemoteSegmentAudit {
   }
 
   const remote_log::RemoteSegment& segment_;
+  const remote_log::StoredSegment& stored_;
+  const std::stop_token stop_;
   const RemoteDepth depth_;
   storage::OffsetIndexFollower offsets_;
   storage::TimeIndexFollower times_;
   storage::TxnIndexAudit transactions_;
   FilePosition position_{0};
   Offset next_offset_;
+  std::optional<storage::BatchInfo> previous_;
   std::int64_t batches_ = 0;
 };
 
@@ -126,13 +142,14 @@ Result<std::int64_t> check_remote_segment(const ReadOnlyStore& store, const remo
   const ByteVector epochs = TRY(read(Companion::leader_epochs));
   TRY(storage::decode_epoch_checkpoint(epochs, "the leader epochs"));
   const ByteVector txn_index = TRY(read(Companion::txn_index));
+  TRY(remote_log::check_txn_index_crc(segment, txn_index));
   auto aborted = storage::decode_txn_index(txn_index);
   if (!aborted) return remote_fault("the transaction index", aborted.error().message());
   ByteVector offset_index = TRY(read(Companion::offset_index));
   ByteVector time_index = TRY(read(Companion::time_index));
 
-  RemoteSegmentAudit audit(segment, std::move(offset_index), std::move(time_index), {.entries = *std::move(aborted)},
-                           depth);
+  RemoteSegmentAudit audit(segment, *stored, std::move(offset_index), std::move(time_index),
+                           {.entries = *std::move(aborted)}, depth, store.stop());
   const auto log = store.reader().open_log(segment, remote_log::ReadPattern::sequential, store.stop());
   Result<std::int64_t> batches = audit.run(*log);
   store.reader().forget(segment);

@@ -74,6 +74,7 @@ Wire segment_wire_of(const RemoteSegment& segment) {
   wire.custom_metadata = segment.custom_metadata;
   wire.remote_log_segment_state = static_cast<std::int8_t>(segment.state);
   wire.txn_index_empty = segment.txn_index_empty;
+  if (segment.txn_index_crc) wire.txn_index_crc = *segment.txn_index_crc;
   return wire;
 }
 
@@ -91,6 +92,8 @@ Result<RemoteSegment> segment_in(const Wire& wire, TopicIdPartition partition, U
   if (!std::ranges::is_sorted(epochs, {}, &storage::EpochEntry::start_offset)) {
     return Error{Errc::corrupt, "the leader epochs of a segment are out of order"};
   }
+  std::optional<std::uint32_t> txn_index_crc;
+  if (std::in_range<std::uint32_t>(wire.txn_index_crc)) txn_index_crc = static_cast<std::uint32_t>(wire.txn_index_crc);
   return RemoteSegment{.partition = std::move(partition),
                        .id = id,
                        .base_offset = {wire.start_offset},
@@ -99,6 +102,7 @@ Result<RemoteSegment> segment_in(const Wire& wire, TopicIdPartition partition, U
                        .max_timestamp = {wire.max_timestamp_ms},
                        .epochs = std::move(epochs),
                        .txn_index_empty = wire.txn_index_empty,
+                       .txn_index_crc = txn_index_crc,
                        .custom_metadata = wire.custom_metadata,
                        .state = state,
                        .broker = {wire.broker_id},

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <cstddef>
+#include <string>
 
 #include "protocol/message_bytes_testing.h"
 #include "remote_log/catalog/catalog.h"
@@ -44,11 +45,24 @@ TEST(RemoteMetadataRecord, HasKafkasBytes) {
   EXPECT_TRUE(*decode_record(bytes_of(kFinished)) == MetadataRecord(update));
 }
 
+TEST(RemoteMetadataRecord, TheTransactionIndexChecksumIsOneTaggedFieldThatARewrittenCatalogKeeps) {
+  RemoteSegment segment = kafka_segment();
+  segment.txn_index_empty = false;
+  segment.txn_index_crc = txn_index_crc_of(to_vector(as_bytes("123456789")));
+  const std::string untagged(kStarted.substr(0, kStarted.rfind(' ')));
+  const ByteVector value = bytes_of(untagged + "01 904e 08 00000000e3069283");
+  EXPECT_EQ(encode_record(segment), value);
+  Catalog catalog;
+  catalog.apply(*decode_record(value));
+  EXPECT_EQ(encode_record(catalog.find(segment.partition)->segments().at(0)), value);
+}
+
 TEST(RemoteMetadataRecord, EveryTypeSurvivesARoundTrip) {
   RemoteSegment segment = kafka_segment();
   segment.epochs.push_back({{3}, {700}});
   segment.custom_metadata = bytes_of("0102");
   segment.txn_index_empty = false;
+  segment.txn_index_crc = 0;
   SegmentSnapshot snapshot{segment};
   snapshot.segment.partition = {};
   const std::vector<MetadataRecord> records{

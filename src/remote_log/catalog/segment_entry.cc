@@ -11,7 +11,8 @@ SegmentEntry::SegmentEntry(const RemoteSegment& segment)
       event_time_(segment.event_time),
       broker_(segment.broker),
       state_(segment.state),
-      txn_index_empty_(segment.txn_index_empty) {
+      txn_index_empty_(segment.txn_index_empty),
+      txn_index_crc_(segment.txn_index_crc) {
   if (segment.epochs.size() == 1) {
     only_epoch_ = segment.epochs.front();
   } else {
@@ -47,6 +48,7 @@ RemoteSegment SegmentEntry::expand(const TopicIdPartition& partition) const {
           .max_timestamp = max_timestamp_,
           .epochs = std::vector<storage::EpochEntry>(all_epochs.begin(), all_epochs.end()),
           .txn_index_empty = txn_index_empty_,
+          .txn_index_crc = txn_index_crc_,
           .custom_metadata = rare_ ? rare_->custom_metadata : std::nullopt,
           .state = state_,
           .broker = broker_,

@@ -1,6 +1,7 @@
 // A RemoteSegment as a catalog stores it: without its partition, and in the usual case without any allocation.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 #include <span>
@@ -48,6 +49,7 @@ class SegmentEntry {
   NodeId broker_;
   SegmentState state_;
   bool txn_index_empty_;
+  std::optional<std::uint32_t> txn_index_crc_;
   std::unique_ptr<Rare> rare_;
 };
 

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "record/control_record.h"
+#include "remote_log/reading/batch_epochs.h"
 #include "storage/directory_files.h"
 #include "storage/index/index_check.h"
 #include "storage/index/index_search.h"
@@ -141,6 +142,11 @@ Result<CheckedBatch> BatchWalk::take(const BatchInfo& batch) {
     checked.is_abort_marker = marker && *marker && (*marker)->type == record::ControlType::abort;
   }
   if (batch.base_offset > next_offset_) TRY(header_at(batch.end(), next(batch.last_offset)));
+  if (has_unexpected_epoch(log_.segment(), batch)) {
+    const std::optional<BatchInfo> successor = TRY(header_at(batch.end(), next(batch.last_offset)));
+    const auto stored = TRY(log_.stored());
+    TRY(check_batch_epoch(log_.segment(), *stored, batch, successor, log_.stop()));
+  }
   move_past(batch);
   return checked;
 }

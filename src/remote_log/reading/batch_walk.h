@@ -2,6 +2,7 @@
 //
 // The checksum does not cover a batch's base offset. A wrong one shows as an overlap with the batch before, or as a gap
 // before it and an overlap with the batch after. So a batch after a gap is accepted only if its successor fits too.
+// It does not cover the leader epoch either, which batch_epochs.h checks.
 // Thread safety: one thread.
 #pragma once
 

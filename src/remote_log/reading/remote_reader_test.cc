@@ -144,13 +144,13 @@ TEST_F(RemoteReaderTest, IgnoresTheTailThatAnUncleanElectionHasAbandoned) {
   EXPECT_THAT(reader_.aborted_transactions(replaced, {0}, {2}, {2}, {})->aborted, ElementsAre());
 }
 
-// The leader epoch lies outside the checksum, and is no part of any record.
 TEST_F(RemoteReaderTest, NoChangedByteOfTheLogAltersOrSkipsARecord) {
   const TestSegment made = batches_of_two(0, 8).close();
   const RemoteSegment segment = add(made);
   const std::size_t batch_size = made.bytes.size() / 8;
   for (std::size_t at = 0; at < made.bytes.size(); ++at) {
-    if (at % batch_size >= record::kPartitionLeaderEpoch && at % batch_size < record::kMagic) continue;
+    // An intact upload can end with a higher epoch than the catalog says.
+    if (at >= 7 * batch_size + record::kPartitionLeaderEpoch && at < 7 * batch_size + record::kMagic) continue;
     ByteVector changed = made.bytes;
     changed[at] ^= std::byte(1 << at / batch_size % 3);
     overwrite(segment, ".log", changed);
@@ -166,6 +166,64 @@ TEST_F(RemoteReaderTest, NoChangedByteOfTheLogAltersOrSkipsARecord) {
     if (const Result<StoredBatches> middle = read(11, 1)) {
       ASSERT_EQ(bytes_of(middle->range), to_vector(BytesView(made.bytes).subspan(5 * batch_size, batch_size))) << at;
     }
+  }
+}
+
+TEST_F(RemoteReaderTest, RejectsALoweredLeaderEpochInAnyBatch) {
+  const TestSegment made = SegmentMaker({0}).epoch(3).records(1).records(1).epoch(5).records(1).records(1).close();
+  const RemoteSegment segment = add(made);
+  for (std::size_t batch = 0; batch < 4; ++batch) {
+    for (const std::int32_t epoch : {2, INT32_MIN}) {
+      ByteVector changed = made.bytes;
+      store_be(changed, batch * made.bytes.size() / 4 + record::kPartitionLeaderEpoch, epoch);
+      overwrite(segment, ".log", changed);
+      reader_.forget(segment);
+      const auto batches = reader_.read(FoundSegment{segment, end_}, {.from = {static_cast<std::int64_t>(batch)}}, {});
+      ASSERT_FALSE(batches) << batch;
+      EXPECT_THAT(batches.error().what, HasSubstr("has leader epoch"));
+    }
+  }
+}
+
+TEST_F(RemoteReaderTest, DoesNotPassOnALastLeaderEpochThatChangedOnItsWay) {
+  const TestSegment made = SegmentMaker({0}).records(1).close();
+  const RemoteSegment segment = add(made);
+  ByteVector changed = made.bytes;
+  store_be(changed, record::kPartitionLeaderEpoch, std::int32_t{4});
+  overwrite(segment, ".log", changed);
+  ByteVector cached(changed.size());
+  ASSERT_TRUE(reader_.open_log(segment, ReadPattern::random, {})->read_at({0}, cached));
+  overwrite(segment, ".log", made.bytes);
+  EXPECT_EQ(bytes_of(read(0)->range), made.bytes);
+}
+
+TEST_F(RemoteReaderTest, AcceptsBatchesWhoseEpochsTheUploadersCacheLacked) {
+  using Epochs = std::vector<storage::EpochEntry>;
+  struct Case {
+    const char* name;
+    std::vector<std::int32_t> batches;
+    Epochs catalog;
+    Epochs checkpoint;
+  };
+  const std::vector<Case> cases{
+      {"no epoch", {-1, -1, 2}, {{{2}, {0}}}, {{{2}, {0}}}},
+      {"lost or trimmed, uploaded by Kafka", {0, 1, 2}, {{{2}, {2}}}, {{{2}, {2}}}},
+      {"lost or trimmed, uploaded by Cordwood", {0, 1, 2}, {{{2}, {0}}}, {{{2}, {2}}}},
+      {"an epoch without records", {0, 2, 2}, {{{0}, {0}}, {{1}, {1}}, {{2}, {1}}}, {{{0}, {0}}}},
+      {"imported, then epoch 0", {7, 8, 0}, {{{0}, {0}}}, {{{0}, {2}}}},
+      {"imported, then epoch 1", {0, 7, 8, 1}, {{{0}, {0}}, {{1}, {3}}}, {{{0}, {0}}, {{1}, {3}}}},
+      {"stale", {0, 0, 1}, {{{0}, {0}}}, {{{0}, {0}}}}};
+  std::uint64_t attempt = 0;
+  for (const Case& each : cases) {
+    SegmentMaker maker;
+    for (const std::int32_t epoch : each.batches) maker.epoch(epoch).records(1);
+    TestSegment made = maker.close(test_partition(), ++attempt);
+    made.remote.epochs = each.catalog;
+    made.closed.companions.leader_epochs = to_vector(as_bytes(storage::encode_epoch_checkpoint(each.checkpoint)));
+    const auto batches =
+        reader_.read(FoundSegment{store_.upload(made), maker.next_offset()}, {.from = {0}, .max_bytes = {1 * MiB}}, {});
+    ASSERT_TRUE(batches) << each.name;
+    EXPECT_EQ(bytes_of(batches->range), made.bytes) << each.name;
   }
 }
 
@@ -242,8 +300,28 @@ TEST_F(RemoteReaderTest, FindsAbortsInLaterSegmentsAndStopsWhenNoneCanFollow) {
   EXPECT_FALSE(reader_.aborted_transactions(chain(), {0}, {5}, {9}, {})->is_complete);
 }
 
-TEST_F(RemoteReaderTest, RejectsTheTransactionIndexOfAnotherSegment) {
-  const RemoteSegment first = add(SegmentMaker({0}).transactional(7, 1).abort(7, {0}));
+TEST_F(RemoteReaderTest, RejectsEveryChangeOfATransactionIndexThatHasAChecksum) {
+  const TestSegment made =
+      SegmentMaker({0}).transactional(7, 2).abort(7, {0}).transactional(8, 1).abort(8, {3}).close();
+  const RemoteSegment segment = add(made);
+  const ByteVector& index = *made.closed.companions.txn_index;
+  for (std::size_t at = 0; at < index.size(); ++at) {
+    ByteVector changed = index;
+    changed[at] ^= std::byte{1};
+    overwrite(segment, ".txnindex", changed);
+    ASSERT_FALSE(reader_.aborted_transactions(chain(), {0}, end_, end_, {})) << at;
+  }
+  overwrite(segment, ".txnindex", BytesView(index).first(index.size() / 2));
+  EXPECT_EQ(reader_.aborted_entries(segment, {}).error().code, Errc::corrupt);
+  overwrite(segment, ".txnindex", index);
+  EXPECT_EQ(reader_.aborted_entries(segment, {})->size(), 2U);
+}
+
+TEST_F(RemoteReaderTest, RejectsTheTransactionIndexOfAnotherSegmentWithoutAChecksum) {
+  RemoteSegment first = add(SegmentMaker({0}).transactional(7, 1).abort(7, {0}));
+  first.txn_index_crc.reset();
+  ASSERT_TRUE(reader_.aborted_entries(first, {}));
+  reader_.forget(first);
   const TestSegment second = SegmentMaker({2}).transactional(7, 1).abort(7, {2}).close();
   overwrite(first, ".txnindex", *second.closed.companions.txn_index);
   EXPECT_EQ(reader_.aborted_entries(first, {}).error().code, Errc::corrupt);

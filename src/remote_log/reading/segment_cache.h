@@ -30,6 +30,7 @@ class SegmentCache : public std::enable_shared_from_this<SegmentCache> {
   // A single read should return no more than this, so that others get memory too.
   ByteCount max_read_bytes() const { return {4 * block_bytes_.value}; }
 
+  Result<std::shared_ptr<const StoredSegment>> open(const RemoteSegment& segment, const std::stop_token& stop);
   // An absent transaction index has no bytes.
   Result<PartPtr> index(const RemoteSegment& segment, PartKind kind, const std::stop_token& stop);
   // The block that holds `position`, which must lie within the segment. `next` is null for a reader that is not
@@ -38,7 +39,6 @@ class SegmentCache : public std::enable_shared_from_this<SegmentCache> {
                         const std::stop_token& stop);
 
  private:
-  Result<std::shared_ptr<const StoredSegment>> open(const RemoteSegment& segment, const std::stop_token& stop);
   Result<void> load(const RemoteSegment& segment, CachedPart& part, const std::stop_token& stop);
 
   void read_ahead(RemoteSegment segment, const PartCache::Got& current, ByteCount block_size, const NextSegment& next,

@@ -185,6 +185,7 @@ Result<std::vector<storage::AbortedEntry>> read_stored_aborts(const StoredLog& l
   const RemoteSegment& segment = log.segment();
   if (segment.txn_index_empty) return std::vector<storage::AbortedEntry>();
   const PartPtr index = TRY(log.index(PartKind::txn_index));
+  TRY(check_txn_index_crc(segment, index->bytes));
   Result<std::vector<storage::AbortedEntry>> entries = storage::decode_txn_index(index->bytes);
   if (!entries) return Error{Errc::corrupt, "its transaction index is corrupt: " + entries.error().what};
   Offset min_marker = segment.base_offset;

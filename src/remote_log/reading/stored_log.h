@@ -24,6 +24,9 @@ class StoredLog final : public ByteSource {
   const RemoteSegment& segment() const { return segment_; }
   FilePosition end() const { return {segment_.size.value}; }
   Result<PartPtr> index(PartKind kind) const { return cache_->index(segment_, kind, stop_); }
+  // For reads that bypass the cached blocks.
+  Result<std::shared_ptr<const StoredSegment>> stored() const { return cache_->open(segment_, stop_); }
+  const std::stop_token& stop() const { return stop_; }
   // Another reader of the same file, which keeps only its last block.
   StoredLog scanner() const { return {cache_, segment_, Keeping::last_block, nullptr, stop_}; }
 

@@ -417,15 +417,13 @@ bool FaultInjector::fail_store_calls() {
   return true;
 }
 
-// A transaction index has no checksum, so a wrong one may leave no evidence.
 bool FaultInjector::corrupt_store_reads() {
   const remote_log::FaultRule rule{
       .fault = world_.one_in(3) ? remote_log::StoreFault::truncated : remote_log::StoreFault::corrupt,
-      .key_part = world_.any_of<std::string>({".log", ".log", ".index", ".snapshot", ".leader_epoch_checkpoint"}),
+      .key_part =
+          world_.any_of<std::string>({".log", ".log", ".index", ".txnindex", ".snapshot", ".leader_epoch_checkpoint"}),
       .times = world_.between(1, 4)};
   cluster_.journal().note(fmt::format("spoil the next {} reads of {} objects", rule.times, rule.key_part));
-  if (rule.key_part == ".log" && rule.fault == remote_log::StoreFault::corrupt)
-    world_.history.tolerate_fetched_epochs();
   cluster_.remote_store().add_rule(rule);
   return true;
 }

@@ -84,8 +84,7 @@ Offset History::fetched(const TopicPartition& partition, NodeId broker, Offset f
              fmt::format("{} starts at {} on broker {}, but deletion was requested only below {}",
                          partition.to_string(), response.log_start_offset, broker, history.requested_start));
   }
-  const Offset end =
-      observed(partition, broker, from, response.records ? response.records->bytes : BytesView(), fetched_epochs_);
+  const Offset end = observed(partition, broker, from, response.records ? response.records->bytes : BytesView());
   if (end == from || violation_) return from;
   if (end > high_watermark) {
     violated(Invariant::visible_is_final, fmt::format("broker {} served {} up to {} with a high watermark of {}",
@@ -108,8 +107,7 @@ Offset History::fetched(const TopicPartition& partition, NodeId broker, Offset f
   return end;
 }
 
-Offset History::observed(const TopicPartition& partition, NodeId broker, Offset from, BytesView batches,
-                         Epochs epochs) {
+Offset History::observed(const TopicPartition& partition, NodeId broker, Offset from, BytesView batches) {
   PartitionHistory& history = partitions_[partition];
   Offset position = from;
   while (!batches.empty()) {
@@ -125,10 +123,6 @@ Offset History::observed(const TopicPartition& partition, NodeId broker, Offset 
     ByteVector bytes = to_vector(batch->bytes());
     const auto [known, is_new] = history.ledger.try_emplace(batch->base_offset(), bytes);
     if (is_new || known->second == bytes) continue;
-    // The checksum covers all that follows the leader epoch.
-    if (epochs == Epochs::may_differ &&
-        std::ranges::equal(BytesView(known->second).subspan(record::kMagic), BytesView(bytes).subspan(record::kMagic)))
-      continue;
     violated(Invariant::visible_is_final,
              fmt::format("offset {} of {} held {}, but on broker {} it holds {}", known->first, partition.to_string(),
                          describe(known->second), broker, describe(bytes)));

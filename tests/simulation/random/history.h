@@ -76,11 +76,7 @@ class History {
   Offset fetched(const TopicPartition& partition, NodeId broker, Offset from, Isolation isolation,
                  const protocol::FetchResponse::Partition& response);
   // Adds whole batches to the ledger. Returns the offset after the last one, or `from` if there is none.
-  enum class Epochs : std::uint8_t { must_match, may_differ };
-  Offset observed(const TopicPartition& partition, NodeId broker, Offset from, BytesView batches,
-                  Epochs epochs = Epochs::must_match);
-  // No checksum covers a batch's leader epoch, so a broker passes on one that the remote store has changed.
-  void tolerate_fetched_epochs() { fetched_epochs_ = Epochs::may_differ; }
+  Offset observed(const TopicPartition& partition, NodeId broker, Offset from, BytesView batches);
 
   // Some client has been told that all offsets below this one are committed.
   Offset committed_end(const TopicPartition& partition) { return partitions_[partition].committed_end; }
@@ -135,7 +131,6 @@ class History {
                           Totals& totals);
 
   std::optional<Violation> violation_;
-  Epochs fetched_epochs_ = Epochs::must_match;
   std::vector<Write> writes_;
   std::vector<Transaction> transactions_;
   std::map<TopicPartition, PartitionHistory> partitions_;

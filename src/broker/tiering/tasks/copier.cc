@@ -165,6 +165,7 @@ void Copier::announce(Attempt attempt) {
                      .max_timestamp = source.max_timestamp,
                      .epochs = source.epochs,
                      .txn_index_empty = !source.companions.txn_index,
+                     .txn_index_crc = remote_log::txn_index_crc_of(source.companions.txn_index),
                      .broker = env.config.node_id,
                      .event_time = context().shared_store.own_event_time(env.clock.now())};
   const auto shared = std::make_shared<const Attempt>(std::move(attempt));
