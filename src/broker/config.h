@@ -78,7 +78,6 @@ struct RemoteLogConfig {
   DurationMs metadata_topic_retention_ms{-1};
   ByteCount metadata_custom_metadata_max_bytes{128};
 
-  ByteCount index_file_cache_total_size_bytes{1 * GiB};
   std::int32_t manager_copier_thread_pool_size = 10;
   std::int32_t manager_expiration_thread_pool_size = 10;
   std::int32_t manager_follower_thread_pool_size = 2;  // or the older remote.log.manager.thread.pool.size
