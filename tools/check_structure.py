@@ -61,6 +61,7 @@ KNOW_THE_ROLE = (
     "broker/dynamic_settings.cc",
     "broker/preflight/preflight.cc",
     "offline/check/explain.cc",
+    "offline/check/start_forecast.cc",
     "offline/check/trial_start.",
     # They choose the role.
     "broker/broker.",
