@@ -90,8 +90,7 @@ TEST_F(ListedLogTest, CountsACorruptUploadAtEitherEndAsALoss) {
 TEST_F(ListedLogTest, TakesTheHeadOfALocalLogFromItsOwnHistory) {
   upload(0, 19, {{0, 0}}, {{0, 0}});
   upload(10, 29, {{7, 10}}, {{0, 0}, {7, 10}});
-  const TieredLog local{
-      .log_start = {3}, .local_start = {15}, .epochs = remote_log::epoch_entries({{0, 3}, {1, 40}})};
+  const TieredLog local{.log_start = {3}, .local_start = {15}, .epochs = remote_log::epoch_entries({{0, 3}, {1, 40}})};
   EXPECT_THAT(sources_of(follow_history_of(local, uploads)), ElementsAre(Pair(3, 1U)));
 }
 

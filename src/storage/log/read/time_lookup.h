@@ -14,7 +14,8 @@
 
 namespace cordwood::storage {
 
-// The first record of `batch` in `log` that is at or after `from`, and whose timestamp matches. Errors: io, corrupt, limit.
+// The first record of `batch` in `log` that is at or after `from`, and whose timestamp matches. Errors: io, corrupt,
+// limit.
 Result<std::optional<FoundRecord>> first_record(const ByteSource& log, const BatchInfo& batch, Offset from,
                                                 const record::DecompressionLimits& limits,
                                                 const std::function<bool(TimestampMs)>& matches);
