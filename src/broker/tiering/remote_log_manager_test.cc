@@ -9,6 +9,7 @@
 #include <memory>
 #include <stop_token>
 #include <string>
+#include <utility>
 
 #include "base/threads/stoppable_wait.h"
 #include "broker/broker_testing.h"
@@ -348,16 +349,20 @@ TEST_F(RemoteLogManagerTest, CopiesWhoseDeletionMayHaveBegunDoNotCountAfterSwitc
   start();
   close_segments(2);
   broker->run_remote_tasks();
-  alter({{"max.message.bytes", "1"}}, kRemoteLogMetadataTopic);
+  const auto metadata = (*broker)->logs().find({kRemoteLogMetadataTopic, {0}});
+  storage::LogConfig config = metadata->config();
+  const ByteCount segment_bytes = std::exchange(config.segment_bytes, ByteCount{14});  // Every write fails.
+  metadata->update_config(config);
   alter({{"remote.storage.enable", "false"}, {"remote.log.delete.on.disable", "true"}});
   broker->run_remote_tasks();
   alter({{"remote.storage.enable", "true"}});
   broker->tier("events");
-  EXPECT_EQ(log().tiering().local_start_offset(), Offset{0});
+  ASSERT_EQ(log().tiering().local_start_offset(), Offset{0});
 
-  alter({{"max.message.bytes", "1000000"}}, kRemoteLogMetadataTopic);
+  config.segment_bytes = segment_bytes;
+  metadata->update_config(config);
   broker->advance({500});
-  broker->step_until([&] { return totals().deleting_segments == 2 || totals().segments == 0; });
+  broker->step_until([&] { return totals().segments == 0; });
   broker->tier("events");
   EXPECT_EQ(log().tiering().local_start_offset(), Offset{4});
   EXPECT_EQ(stored_segments(), 2U);
