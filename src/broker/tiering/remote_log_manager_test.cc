@@ -340,6 +340,7 @@ TEST_F(RemoteLogManagerTest, UploadsWaitUntilALostSnapshotIsRestoredFromTheStore
   broker->run_remote_tasks();
   EXPECT_EQ(stored_segments(), 1U);
   broker->advance({30'000});
+  (*broker)->background().post([] {});  // Its thread does not notice that the clock has moved.
   broker->step_until([&] { return lines_with("was restored from remote storage") == 1; });
   broker->run_remote_tasks();
   EXPECT_EQ(stored_segments(), 2U);
