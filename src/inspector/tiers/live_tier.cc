@@ -32,7 +32,7 @@ Result<void> query_live_catalog(const tiering::RemoteLogManager& manager, const 
 std::shared_ptr<const TierAt> live_tier_of(const broker::View& view, const storage::PartitionLog& log, Uuid topic_id,
                                            StoreCalls& calls) {
   if (!log.tiering().is_tiered()) return nullptr;
-  const Error switched_off{Errc::io, "this broker has no remote storage settings"};
+  Error switched_off{Errc::io, "this broker has no remote storage settings"};
   TierAt tier{.catalog = [switched_off](const remote_log::CatalogQuery&) -> Result<void> { return switched_off; },
               .history = {log.epochs(), Offset{INT64_MAX}},
               .log_start = log.log_start_offset(),

@@ -79,7 +79,7 @@ Wire segment_wire_of(const RemoteSegment& segment) {
 }
 
 template <class Wire>
-Result<RemoteSegment> segment_in(const Wire& wire, TopicIdPartition partition, Uuid id) {
+Result<RemoteSegment> segment_in(const Wire& wire, const TopicIdPartition& partition, Uuid id) {
   if (wire.start_offset < 0 || wire.end_offset < wire.start_offset || wire.end_offset == INT64_MAX ||
       wire.segment_size_in_bytes < 0) {
     return Error{Errc::corrupt, fmt::format("a segment cannot have the offsets {} to {} and {} bytes",
@@ -94,7 +94,7 @@ Result<RemoteSegment> segment_in(const Wire& wire, TopicIdPartition partition, U
   }
   std::optional<std::uint32_t> txn_index_crc;
   if (std::in_range<std::uint32_t>(wire.txn_index_crc)) txn_index_crc = static_cast<std::uint32_t>(wire.txn_index_crc);
-  return RemoteSegment{.partition = std::move(partition),
+  return RemoteSegment{.partition = partition,
                        .id = id,
                        .base_offset = {wire.start_offset},
                        .last_offset = {wire.end_offset},

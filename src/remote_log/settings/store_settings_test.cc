@@ -155,14 +155,14 @@ TEST(StoreSettings, AWrongValueIsRejectedWithItsKey) {
   const struct {
     Properties base;
     const char* key;
-    const char* value;
+    std::string_view value;
     Errc code = Errc::invalid;
   } cases[] = {
       {{}, kUrl, "gs://bucket", Errc::unsupported},
       {file_url, kEnable, "false"},
       {file_url, "rsm.config.dir", "/b"},
       {file_url, "rsm.config.encryption.enabled", "true"},
-      {bucket_url, kClass, kLocalTieredStorageClass.data()},
+      {bucket_url, kClass, kLocalTieredStorageClass},
       {bucket_url, "rsm.config.key.prefix", "p"},
       {bucket_url, "rsm.config.storage.s3.bucket.name", "c"},
       {local_tiered(), kEnable, "yes"},
@@ -188,7 +188,7 @@ TEST(StoreSettings, AWrongValueIsRejectedWithItsKey) {
       {aiven_files(), "rsm.config.key.prefix", "/etc/"},
   };
   for (const auto& each : cases) {
-    const auto settings = parse_store_settings(with(each.base, {{each.key, each.value}}));
+    const auto settings = parse_store_settings(with(each.base, {{each.key, std::string(each.value)}}));
     ASSERT_FALSE(settings) << each.key << "=" << each.value;
     EXPECT_THAT(settings.error().what, testing::StartsWith(each.key));
     EXPECT_EQ(settings.error().code, each.code) << settings.error().what;

@@ -94,8 +94,8 @@ Result<ByteVector> StoredPartition::read_producers(const LogHistory& history, Of
     from = found.end_offset;
     const ByteVector snapshot = TRY(read_companion(found.segment, remote_log::Companion::producer_snapshot));
     const std::string name = "the producer snapshot of " + describe(found.segment);
-    for (storage::ProducerEntry& entry : TRY(storage::decode_producer_snapshot(snapshot, name))) {
-      state.restore(std::move(entry), TimestampMs{0});
+    for (const storage::ProducerEntry& entry : TRY(storage::decode_producer_snapshot(snapshot, name))) {
+      state.restore(entry, TimestampMs{0});
     }
     break;
   }
