@@ -13,7 +13,7 @@ import tiered
 import wire
 from aiven_format import KeyPair
 from log_client import Client
-from record_batch import read_batches
+from record_batch import batches, read_batches
 
 LOCAL_BYTES = 9000  # Three segments stay local.
 MARK = ".cordwood_shared_store"
@@ -553,10 +553,16 @@ def test_import_recovers_records_whose_offsets_were_used_again(node, cordwood, e
         done = cordwood("import", empty, "events", "--dry-run", "--json", *options, *node.store)
         return lines(done)[0]["log_end_offset"]
 
+    def in_epoch_99(path):
+        if path.suffix == ".log":
+            return b"".join(
+                batch[:12] + (99).to_bytes(4, "big") + batch[16:] for _, batch in batches(path.read_bytes())
+            )
+        return b"0\n1\n99 0\n" if "epoch" in path.suffix else path.read_bytes()
+
     lost_end = end()
     for path in objects_of(node.remote_logs()[0]):
-        copy = path.with_name(f"{0:020}-AAAAAAAAAAAAAAAAAAAAZA{path.suffix}")
-        copy.write_bytes(b"0\n1\n99 0\n" if "epoch" in path.suffix else path.read_bytes())
+        path.with_name(f"{0:020}-AAAAAAAAAAAAAAAAAAAAZA{path.suffix}").write_bytes(in_epoch_99(path))
     assert end() < lost_end == end("--max-leader-epoch", 98)
 
 

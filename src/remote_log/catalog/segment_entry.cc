@@ -6,13 +6,14 @@ SegmentEntry::SegmentEntry(const RemoteSegment& segment)
     : id_(segment.id),
       base_offset_(segment.base_offset),
       last_offset_(segment.last_offset),
-      size_(segment.size),
       max_timestamp_(segment.max_timestamp),
       event_time_(segment.event_time),
+      size_(static_cast<std::int32_t>(segment.size.value)),
+      txn_index_crc_(segment.txn_index_crc.value_or(0)),
       broker_(segment.broker),
       state_(segment.state),
       txn_index_empty_(segment.txn_index_empty),
-      txn_index_crc_(segment.txn_index_crc) {
+      has_txn_index_crc_(segment.txn_index_crc.has_value()) {
   if (segment.epochs.size() == 1) {
     only_epoch_ = segment.epochs.front();
   } else {
@@ -44,11 +45,11 @@ RemoteSegment SegmentEntry::expand(const TopicIdPartition& partition) const {
           .id = id_,
           .base_offset = base_offset_,
           .last_offset = last_offset_,
-          .size = size_,
+          .size = size(),
           .max_timestamp = max_timestamp_,
           .epochs = std::vector<storage::EpochEntry>(all_epochs.begin(), all_epochs.end()),
           .txn_index_empty = txn_index_empty_,
-          .txn_index_crc = txn_index_crc_,
+          .txn_index_crc = has_txn_index_crc_ ? std::optional(txn_index_crc_) : std::nullopt,
           .custom_metadata = rare_ ? rare_->custom_metadata : std::nullopt,
           .state = state_,
           .broker = broker_,

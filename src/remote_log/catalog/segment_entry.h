@@ -24,7 +24,7 @@ class SegmentEntry {
   Uuid id() const { return id_; }
   Offset base_offset() const { return base_offset_; }
   Offset last_offset() const { return last_offset_; }
-  ByteCount size() const { return size_; }
+  ByteCount size() const { return {size_}; }
   TimestampMs max_timestamp() const { return max_timestamp_; }
   TimestampMs event_time() const { return event_time_; }
   SegmentState state() const { return state_; }
@@ -42,14 +42,15 @@ class SegmentEntry {
   Uuid id_;
   Offset base_offset_;
   Offset last_offset_;
-  ByteCount size_;
   TimestampMs max_timestamp_;
   TimestampMs event_time_;
   storage::EpochEntry only_epoch_;
+  std::int32_t size_;  // as wide as in the record
+  std::uint32_t txn_index_crc_;
   NodeId broker_;
   SegmentState state_;
   bool txn_index_empty_;
-  std::optional<std::uint32_t> txn_index_crc_;
+  bool has_txn_index_crc_;
   std::unique_ptr<Rare> rare_;
 };
 
