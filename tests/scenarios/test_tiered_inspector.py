@@ -284,6 +284,12 @@ def test_every_broker_of_a_local_cluster_reads_the_remote_tier(tmp_path):
         topic = tiered.Topic(cluster)
         topic.fill(6)
         leader, follower, other = (Inspector(each["inspector_url"].rstrip("/")) for each in ready["brokers"])
+
+        def follower_reads_its_own_replica():
+            shown = follower.api("topics/events")["partitions"][0]
+            return shown["offsets_from"] is None and int(shown["high_watermark"]) > topic.written[-1].offset
+
+        topic.wait_for(follower_reads_its_own_replica, "the follower's high watermark")
         for inspector in (leader, follower):
             settled_tiers(inspector)
             assert_shows_all_records(inspector, topic)
