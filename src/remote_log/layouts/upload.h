@@ -12,7 +12,7 @@ namespace cordwood::remote_log {
 
 // How a log is changed on its way. By default it is stored as it is.
 struct LogEncoding {
-  ByteCount piece_size{1 * MiB};  // of every piece but the last
+  ByteCount piece_size{4 * MiB};  // of every piece but the last
   ByteCount memory{0};            // what `encode` allocates
   // Returns the bytes to store for a piece, which stay valid until the next call.
   std::function<Result<BytesView>(BytesView piece)> encode;
