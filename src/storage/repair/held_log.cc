@@ -144,14 +144,23 @@ Result<void> HeldLog::prepare() {
   return {};
 }
 
-// Another process may have removed a segment, or the directory.
+// Another process may have removed or cut a segment, or removed the directory.
 Result<void> HeldLog::prepare_to_change() {
   const ReplicaHealth before = health();
   const Result<std::set<Offset>> present = list_segments(fs_, directory_);
   if (!present || !std::ranges::includes(*present, expected_)) segments_.reset();
   TRY(prepare());
-  if (health().suspect_offsets == before.suspect_offsets) return {};
-  return Error{Errc::not_found, fmt::format("a file of {} was removed during its repair", directory_)};
+  if (health().suspect_offsets != before.suspect_offsets) {
+    return Error{Errc::not_found, fmt::format("a file of {} was removed during its repair", directory_)};
+  }
+  for (const auto& [base, surveyed] : surveys_) {
+    const io::Path path = io::join(directory_, segment_file_name(base, kLogSuffix));
+    if (TRY(fs_.status(path)).size == surveyed.size) continue;
+    // The positions of its holes are out of date, so the next call discards the surveys and the staged change.
+    segments_.reset();
+    return Error{Errc::corrupt, fmt::format("the size of {} has changed during its repair", path)};
+  }
+  return {};
 }
 
 Result<void> HeldLog::update_health(const std::function<void(ReplicaHealth&)>& change) {

@@ -47,11 +47,15 @@ Result<void> LogSplice::write(BytesView bytes) {
 }
 
 Result<void> LogSplice::copy(const ByteSource& old, FilePosition from, FilePosition end) {
+  const auto shrunk = [&] {
+    return Error{Errc::corrupt, fmt::format("a segment of {} has shrunk during its repair", directory_)};
+  };
+  if (end < from) return shrunk();
   ByteVector buffer(static_cast<std::size_t>(std::min<std::int64_t>((end - from).value, MiB)));
   while (from < end) {
     const auto wanted = std::min(buffer.size(), static_cast<std::size_t>((end - from).value));
     const std::size_t size = TRY(old.read_at(from, MutableBytesView(buffer.data(), wanted)));
-    if (size == 0) return Error{Errc::corrupt, fmt::format("a segment of {} has shrunk during its repair", directory_)};
+    if (size == 0) return shrunk();
     TRY(write(BytesView(buffer.data(), size)));
     from += ByteCount{static_cast<std::int64_t>(size)};
   }
