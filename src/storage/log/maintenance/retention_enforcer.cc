@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <memory>
 #include <utility>
+#include <vector>
 
 #include "storage/log/tiering/boundary_snapshot.h"
 #include "storage/log/tiering/remote_epochs.h"
@@ -34,6 +36,25 @@ Result<void> fill_largest_timestamp(RetentionSegment& facts, const Segment& segm
 Result<bool> written_unless_short(const Result<void>& written) {
   if (!written && !is_shortage(written.error())) return written.error();
   return written.has_value();
+}
+
+// Whether the entries of a file have the epochs of all offsets below `end`.
+bool has_epochs_below(const std::vector<EpochEntry>& in_file, const LogEpochs& epochs, Offset end) {
+  const std::vector<EpochEntry> saved = epochs_before(in_file, end);
+  return !saved.empty() && saved.back().epoch == epochs.epoch_of(end - OffsetDelta{1});
+}
+
+// A load would give the last epoch of an outdated copy to all later remote records, and no remote segment would count
+// as theirs. A file of no bytes needs no space, and counts as corrupt.
+Result<void> invalidate_outdated_remote_epochs(const LogContext& context, const LogEpochs& epochs, Offset end) {
+  const io::Path path = io::join(context.directory(), kRemoteEpochCheckpoint);
+  const Result<std::vector<EpochEntry>> copy = read_epoch_checkpoint(context.fs(), path);
+  if (!copy && copy.error().code == Errc::io) return copy.error();
+  // A copy without entries must go on saying that the epochs are lost.
+  if (!copy || copy->empty() || has_epochs_below(*copy, epochs, end)) return {};
+  const std::shared_ptr<io::File> file = TRY(context.fs().open(path, io::OpenMode::read_write));
+  TRY(file->truncate(ByteCount{0}));
+  return file->sync();
 }
 
 }  // namespace
@@ -120,8 +141,7 @@ Result<bool> RetentionEnforcer::save_epochs_below(Offset end) {
   LogEpochs& epochs = ledger_.epochs();
   if (TRY(written_unless_short(epochs.save(context_.fs(), context_.directory())))) return true;
   const auto in_file = read_epoch_checkpoint(context_.fs(), io::join(context_.directory(), kLeaderEpochCheckpoint));
-  const std::vector<EpochEntry> saved = in_file ? epochs_before(*in_file, end) : std::vector<EpochEntry>();
-  return !saved.empty() && saved.back().epoch == epochs.epoch_of(end - OffsetDelta{1});
+  return in_file && has_epochs_below(*in_file, epochs, end);
 }
 
 Result<Offset> RetentionEnforcer::prepare_local_deletion(TimestampMs now) {
@@ -140,8 +160,12 @@ Result<bool> RetentionEnforcer::secure_local_start(const SegmentList& list, std:
   const Offset new_base = list[count]->base_offset();
   if (!TRY(save_epochs_below(new_base))) return false;
   TRY(secure_boundary_snapshot(context_, segments_, ledger_, list, count));
-  TRY(written_unless_short(
-      update_remote_epoch_file(context_.fs(), context_.directory(), segments_, ledger_.epochs(), new_base)));
+  const LogEpochs& epochs = ledger_.epochs();
+  const bool has_copy = TRY(
+      written_unless_short(update_remote_epoch_file(context_.fs(), context_.directory(), segments_, epochs, new_base)));
+  if (!has_copy && !TRY(written_unless_short(invalidate_outdated_remote_epochs(context_, epochs, new_base)))) {
+    return false;
+  }
   // A load takes the first segment that it finds for the local start, so no later one may lack its name.
   TRY(context_.fs().sync_directory(context_.directory()));
   return true;

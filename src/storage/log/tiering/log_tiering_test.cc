@@ -405,6 +405,20 @@ TEST_F(TieredLog, AFullDiskDoesNotStopLocalRetention) {
   expect_intact();
 }
 
+TEST_F(TieredLog, AFullDiskLeavesNoOutdatedCopyOfTheEpochs) {
+  upload(*log_);
+  tiering().delete_local_before({2}).value();
+  faults_.arm(
+      {.counted = io::FileCall::write, .fail_at = 1, .repeat = io::Fault::Repeat::from_then_on, .sys_errno = ENOSPC});
+  EXPECT_EQ(retain(), 1U);
+  faults_.disarm();
+  remove(path(kLeaderEpochCheckpoint));
+  reopen(StopKind::unclean);
+  // The copy had only epoch 0, but offsets 2 and 3 have epoch 1.
+  EXPECT_TRUE(tiering().lacks_remote_epochs());
+  EXPECT_EQ(log_->log_start_offset(), Offset{0});
+}
+
 TEST_F(TieredLog, AMoveTakesTheRemoteEpochsAlong) {
   tier();
   LogCopy copy{.directory = "/other/t-0.future"};
