@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "broker/replication/partition.h"
+#include "broker/storage_errors.h"
 #include "broker/tiering/on_demand_pool.h"
 #include "broker/tiering/reads/kept_reads.h"
 #include "broker/tiering/reads/read_failures.h"
@@ -101,7 +102,8 @@ struct RemoteReads::Parts : std::enable_shared_from_this<Parts> {
 };
 
 RemoteRecords RemoteReads::Parts::read(const Partition& partition, const storage::ReadOptions& options) {
-  Result<storage::ReadResult> result = reader_of(partition).read(options, *env.memory.remote_reads());
+  ReplicaReader replica = reader_of(partition);
+  Result<storage::ReadResult> result = replica.read(options, *env.memory.remote_reads());
   schedule_sweep();
   if (!result && result.error().code == Errc::limit) {
     metrics.count(ReadDeferral::memory);
@@ -111,8 +113,10 @@ RemoteRecords RemoteReads::Parts::read(const Partition& partition, const storage
   metrics.requests.add(0);
   if (!result) {
     // Retention moves the log start before it deletes a segment.
-    const bool is_deleted = options.from < partition.log()->log_start_offset();
-    return {is_deleted ? ErrorCode::OFFSET_OUT_OF_RANGE : report(partition, result.error())};
+    if (options.from < partition.log()->log_start_offset()) return {ErrorCode::OFFSET_OUT_OF_RANGE};
+    const ErrorCode error = report(partition, result.error());
+    // A client retries after a failure of the disk, as it does for local records.
+    return {replica.has_disk_failed() ? error_code_of(result.error().code) : error};
   }
   metrics.bytes.add(0, static_cast<std::uint64_t>(result->range.size.value));
   quota.charge(result->range.size);

@@ -258,22 +258,42 @@ TEST_F(RemoteReadsTest, ACatalogThatLoadsGivesARetriableErrorInPlaceOfOffsetOutO
   EXPECT_EQ(search_error, ErrorCode::REPLICA_NOT_AVAILABLE);
 }
 
-TEST_F(RemoteReadsTest, AGapAtTheEndOfTheRemoteTierContinuesInTheLocalLog) {
-  const auto append = [&](std::int64_t offset) {
+// Partition 2 has offset 0 in the store, and then nothing before the local offset kFar.
+class RemoteGapTest : public RemoteReadsTest {
+ protected:
+  // An offset that does not fit the index starts a new segment.
+  static constexpr std::int64_t kFar = std::int64_t{1} << 32;
+
+  void SetUp() override {
+    append(0);
+    append(kFar);
+    broker_.run_remote_tasks();
+    ASSERT_TRUE(log(2).apply_retention(broker_.clock().now()));
+    ASSERT_EQ(log(2).tiering().local_start_offset(), Offset{kFar});
+  }
+
+  void append(std::int64_t offset) {
     record::BatchBuilder builder(
         {.base_offset = {offset}, .partition_leader_epoch = partition(2)->leadership().leader_epoch});
     builder.add(broker_.clock().now(), std::nullopt, as_bytes("value"));
     ASSERT_EQ(log(2).append_as_follower(builder.build()).fault, storage::AppendFault::none);
     log(2).set_high_watermark({offset + 1});
-  };
-  append(0);
-  // An offset that does not fit the index starts a new segment.
-  constexpr std::int64_t kFar = std::int64_t{1} << 32;
-  append(kFar);
-  broker_.run_remote_tasks();
-  ASSERT_TRUE(log(2).apply_retention(broker_.clock().now()));
-  ASSERT_EQ(log(2).tiering().local_start_offset(), Offset{kFar});
+  }
+};
+
+TEST_F(RemoteGapTest, AGapAtTheEndOfTheRemoteTierContinuesInTheLocalLog) {
   EXPECT_EQ(fetch(request({{2, 1}})), fmt::format("2: {}", kFar));
+}
+
+TEST_F(RemoteGapTest, AFailureOfTheLocalDiskGivesARetriableError) {
+  io::FaultyFileSystem& faults = broker_.faults();
+  faults.before_each_call([&faults](io::FileCall call, const std::string& subject) {
+    if (call == io::FileCall::read && subject.contains(fmt::format("{}.log", kFar))) {
+      faults.arm({.counted = io::FileCall::read, .fail_at = 1});
+    }
+  });
+  EXPECT_EQ(fetch(request({{2, 1}})), "2: KAFKA_STORAGE_ERROR");
+  faults.before_each_call({});
 }
 
 TEST_F(RemoteReadsTest, ListsTheBoundariesOfTheTiersWithTheirEpochs) {

@@ -59,7 +59,18 @@ remote_log::SegmentChain ReplicaReader::chain() const {
   return {catalogs_.access_to({partition_.topic_id(), partition_.name()}), history_of(log_)};
 }
 
-Result<storage::ReadResult> ReplicaReader::read(const storage::ReadOptions& options, MemoryPool& memory) const {
+template <class T>
+Result<T> ReplicaReader::from_disk(Result<T> result) {
+  if (result || (result.error().code != Errc::io && result.error().code != Errc::not_found &&
+                 result.error().code != Errc::no_space)) {
+    return result;
+  }
+  has_disk_failed_ = true;
+  // The advice for not_found is about the store.
+  return Error{Errc::io, result.error().message()};
+}
+
+Result<storage::ReadResult> ReplicaReader::read(const storage::ReadOptions& options, MemoryPool& memory) {
   const bool is_committed = options.limit == ReadLimit::last_stable;
   const remote_log::BatchQuery query{.from = options.from,
                                      .end = is_committed ? log_.last_stable_offset() : log_.high_watermark(),
@@ -69,7 +80,7 @@ Result<storage::ReadResult> ReplicaReader::read(const storage::ReadOptions& opti
   const remote_log::StoredBatches batches = TRY(reader_.read(chain(), query, local_start, stop_));
   storage::ReadResult result{.range = batches.range};
   if (batches.range.size.value == 0 && batches.next_offset >= local_start) {
-    Result<storage::ReadResult> local = copy_local_batch(log_, batches.next_offset, options.limit, memory);
+    Result<storage::ReadResult> local = from_disk(copy_local_batch(log_, batches.next_offset, options.limit, memory));
     // If retention has deleted that batch meanwhile, the next read finds it in the store.
     if (local || local.error().code != Errc::out_of_range) return local;
   }
@@ -78,11 +89,11 @@ Result<storage::ReadResult> ReplicaReader::read(const storage::ReadOptions& opti
 }
 
 Result<std::vector<AbortedTransaction>> ReplicaReader::aborted_in(Offset from,
-                                                                  const remote_log::StoredBatches& batches) const {
+                                                                  const remote_log::StoredBatches& batches) {
   const Offset end = batches.next_offset;
-  TRY(log_.tiering().require_remote_producers());
+  TRY(from_disk(log_.tiering().require_remote_producers()));
   // The local markers come first, because retention may move them to the remote tier, but never back.
-  const storage::LocalAborts local = TRY(log_.tiering().aborted_transactions(from, end));
+  const storage::LocalAborts local = TRY(from_disk(log_.tiering().aborted_transactions(from, end)));
   std::vector<AbortedTransaction> aborted =
       TRY(reader_.aborted_transactions(chain(), from, end, local.searched_from, stop_)).aborted;
   aborted.insert(aborted.end(), local.aborted.begin(), local.aborted.end());

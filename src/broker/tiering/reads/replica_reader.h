@@ -31,7 +31,9 @@ class ReplicaReader {
 
   // Like PartitionLog::read(), for an offset below the local start. It sets only `range`, whose bytes are in memory,
   // and `aborted`. The first batch is returned even if it exceeds the limit.
-  Result<storage::ReadResult> read(const storage::ReadOptions& options, MemoryPool& memory) const;
+  Result<storage::ReadResult> read(const storage::ReadOptions& options, MemoryPool& memory);
+  // Whether the error of read() came from the broker's own disk.
+  bool has_disk_failed() const { return has_disk_failed_; }
 
   // Whether a remote record may replace the local result. It does not block.
   Result<bool> needs_store(const RemoteSearch& search) const;
@@ -40,14 +42,17 @@ class ReplicaReader {
  private:
   // It has the leader epochs of this moment, so take it after reading the local start. It does not block.
   remote_log::SegmentChain chain() const;
-  Result<std::vector<storage::AbortedTransaction>> aborted_in(Offset from,
-                                                              const remote_log::StoredBatches& batches) const;
+  Result<std::vector<storage::AbortedTransaction>> aborted_in(Offset from, const remote_log::StoredBatches& batches);
+  // Every result of the local log passes through here.
+  template <class T>
+  Result<T> from_disk(Result<T> result);
 
   const remote_log::RemoteReader& reader_;
   const CatalogSource& catalogs_;
   const Partition& partition_;
   const storage::PartitionLog& log_;
   const std::stop_token stop_;
+  bool has_disk_failed_ = false;
 };
 
 }  // namespace cordwood::broker::tiering
