@@ -48,6 +48,15 @@ TEST_F(AcceptedLossTest, DoesNotMakeACorruptLeaderEpochLookRight) {
   expect_healed();
 }
 
+TEST_F(AcceptedLossTest, DoesNotMakeACorruptLeaderEpochLookRightThatFollowsAnotherCorruption) {
+  stop_all();
+  flip(2, 15);
+  flip(2, 17, 13);
+  run_tool(2, 0);
+  start_all();
+  expect_healed();
+}
+
 TEST_F(AcceptedLossTest, DoesNotMakeAZeroedOffsetLookRight) {
   stop_all();
   // The first batch, and the offset of the second.

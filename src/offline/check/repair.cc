@@ -478,9 +478,10 @@ class Repair {
                               place.membership.leader_epoch(partition));
       if (faults.is_intact() && health.is_intact() && plan.is_needed() && TRY(was_only_killed(place, plan))) return {};
       progress.clear();
+      const std::optional<LeaderEpoch> epoch = place.membership.leader_epoch(partition);
       const bool accepts_loss =
-          options_.has("accept-loss") &&
-          find_doubtful_epochs(fs_, directory, plan.check, health, place.membership.leader_epoch(partition)).is_intact();
+          options_.has("accept-loss") && find_doubtful_epochs(fs_, directory, plan.check, health, epoch).is_intact() &&
+          !TRY(keeps_doubtful_epoch(fs_, directory, plan.salvage, replica_checkpoints_, health, epoch));
       if (!accepts_loss && TRY(leave_to_broker(plan, faults, health))) {
         log_ends_[partition] = plan.check.log_end;
         return {};

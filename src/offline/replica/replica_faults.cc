@@ -5,11 +5,15 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
+#include <iterator>
+#include <memory>
 #include <utility>
 #include <vector>
 
 #include "storage/checkpoint_file.h"
 #include "storage/health/clean_segments.h"
+#include "storage/segment/batch_scan.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -163,6 +167,37 @@ storage::ReplicaHealth find_doubtful_epochs(io::FileSystem& fs, const io::Path& 
                 .cause = fmt::format("offset {} has the impossible leader epoch {}", entry.start_offset, entry.epoch)});
   }
   return faults;
+}
+
+Result<bool> keeps_doubtful_epoch(io::FileSystem& fs, const io::Path& directory, const storage::Salvage& salvage,
+                                  const Checkpoints& checkpoints, const storage::ReplicaHealth& known,
+                                  std::optional<LeaderEpoch> leader_epoch) {
+  const auto read = storage::read_epoch_checkpoint(fs, io::join(directory, storage::kLeaderEpochCheckpoint));
+  const std::vector<storage::EpochEntry> epochs = read ? *read : std::vector<storage::EpochEntry>();
+  // The file of a replica that the broker has held since a crash may lack entries even after a clean shutdown.
+  const bool is_file_complete = !epochs.empty() && checkpoints.has_clean_shutdown && known.is_intact();
+  const auto max_epoch_at = [&](Offset offset) {
+    if (is_file_complete) {
+      const auto after = std::ranges::upper_bound(epochs, offset, {}, &storage::EpochEntry::start_offset);
+      return (after == epochs.begin() ? after : std::prev(after))->epoch;
+    }
+    return std::max(leader_epoch.value_or(LeaderEpoch{INT32_MAX}),
+                    epochs.empty() ? LeaderEpoch{0} : epochs.back().epoch);
+  };
+  for (const storage::SalvagedSegment& segment : salvage.segments) {
+    if (segment.is_as_it_was) continue;
+    for (const storage::SalvagedRun& run : segment.runs) {
+      if (run.added) continue;
+      const io::Path path = io::join(directory, storage::segment_file_name(run.file, storage::kLogSuffix));
+      const std::shared_ptr<io::File> file = TRY(fs.open(path, io::OpenMode::read));
+      storage::BatchScan scan(*file, run.start, run.end);
+      while (const std::optional<storage::BatchInfo> batch = TRY(scan.next())) {
+        const Offset offset = run.is_corrected ? run.first_offset : batch->base_offset;
+        if (offset >= known.unordered_below && batch->leader_epoch > max_epoch_at(offset).value) return true;
+      }
+    }
+  }
+  return false;
 }
 
 storage::ReplicaHealth with_accepted_loss(storage::ReplicaHealth health, const storage::Salvage& salvage) {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "base/result.h"
 #include "base/types.h"
 #include "io/file_system.h"
 #include "offline/check/missing_records.h"
@@ -31,6 +32,12 @@ storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& d
 storage::ReplicaHealth find_doubtful_epochs(io::FileSystem& fs, const io::Path& directory,
                                             const storage::PartitionCheck& check, const storage::ReplicaHealth& known,
                                             std::optional<LeaderEpoch> leader_epoch);
+
+// Returns whether `salvage` keeps a batch whose leader epoch is too high. A check ends at a segment's first corruption,
+// so find_doubtful_epochs() misses the batches after it. Errors: those of reading the segments.
+Result<bool> keeps_doubtful_epoch(io::FileSystem& fs, const io::Path& directory, const storage::Salvage& salvage,
+                                  const Checkpoints& checkpoints, const storage::ReplicaHealth& known,
+                                  std::optional<LeaderEpoch> leader_epoch);
 
 // Returns the health of a replica whose log `repair --accept-loss` has changed according to `salvage`.
 storage::ReplicaHealth with_accepted_loss(storage::ReplicaHealth health, const storage::Salvage& salvage);
