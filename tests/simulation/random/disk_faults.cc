@@ -401,7 +401,7 @@ bool DiskFaults::damage_derived_file(const Target& target) {
   const Result<io::FileStatus> status = target.disk.status(path);
   // A running broker trusts a transaction index that it has verified, until the scrubber looks at it again.
   if (!status || (target.is_running && path.ends_with(".txnindex"))) return false;
-  // On a single node, nothing can replace the snapshot that stands for the remote records.
+  // These runs do not cover the restoration of a single node's snapshot from the store.
   if (world_.is_tiered && world_.cluster.is_single_node() && path.ends_with(".snapshot")) return false;
   const std::int64_t size = status->size.value;
   const bool is_checkpoint = path.ends_with("-checkpoint");
