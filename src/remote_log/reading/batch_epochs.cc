@@ -50,8 +50,8 @@ Result<void> check_batch_epoch(const RemoteSegment& segment, const StoredSegment
                                const std::stop_token& stop) {
   if (!has_unexpected_epoch(segment, batch)) return {};
   const storage::EpochEntry* const entry = epoch_entry_of_batch(segment, batch);
-  const Error changed{Errc::corrupt, fmt::format("the batch at offset {} has leader epoch {}, but the catalog says {}",
-                                                 batch.base_offset, batch.leader_epoch, entry->epoch)};
+  Error changed{Errc::corrupt, fmt::format("the batch at offset {} has leader epoch {}, but the catalog says {}",
+                                           batch.base_offset, batch.leader_epoch, entry->epoch)};
   if (batch.leader_epoch < 0) return changed;
   const bool entry_continues = successor && epoch_entry_of_batch(segment, *successor) == entry;
   if (entry_continues && has_unexpected_epoch(segment, *successor)) return {};
