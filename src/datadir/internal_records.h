@@ -1,7 +1,7 @@
 // datadir/internal_records.h — what the records of Kafka's internal topics say, as JSON.
 //
 // __consumer_offsets (committed offsets and groups), __transaction_state, __share_group_state, __cluster_metadata
-// and __remote_log_metadata. Of record types that no decoder of ours knows, the type is told.
+// and __remote_log_metadata. For an unknown record type, only the type is reported.
 #pragma once
 
 #include <optional>

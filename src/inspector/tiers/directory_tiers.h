@@ -34,8 +34,8 @@ class DirectoryTiers {
   void set_store(Result<TierStore> store) { store_ = std::move(store); }
   void stop() { calls_.stop(); }
 
-  // Returns null unless the partition is tiered. `log` may be null. Otherwise it is told its highest remote offset, as
-  // it is in a broker.
+  // Returns null unless the partition is tiered. If `log` is not null, this sets its highest remote offset, as a
+  // broker would.
   std::shared_ptr<const TierAt> tier_of(const offline::DataDirectory& data, const offline::PartitionOnDisk& partition,
                                         const storage::PartitionLog* log);
   // The size of the partition's copied segments. Absent unless it is tiered and the directory has its catalog.

@@ -1,6 +1,6 @@
 // Deletes the remote segments of one partition of a deleted topic.
 //
-// It first writes DELETE_SEGMENT_STARTED for all of them, which is durable proof for whoever has to continue.
+// It first writes DELETE_SEGMENT_STARTED for all of them, so that any broker can finish the deletion later.
 // Thread safety: as PeriodicTask.
 #pragma once
 

@@ -6,7 +6,7 @@
 namespace cordwood::broker::tiering {
 namespace {
 
-// Whoever sets a short interval also expects a quick recovery.
+// Limits the backoff, so that a short task interval also gives a quick recovery.
 constexpr double kMaxBackoffIntervals = 10;
 constexpr std::int32_t kMaxBackoffDoublings = 40;
 constexpr double kMaxBackoffMs = 86'400'000;

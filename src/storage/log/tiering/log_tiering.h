@@ -3,8 +3,8 @@
 //   log start        local start         highest remote offset         log end
 //       |  only remote    |   local and remote    |       only local       |
 //
-// The log never talks to the store. It offers closed segments, and is told how far the copies reach. Local retention
-// then deletes those segments, and keeps the log start, the leader epochs and the producers.
+// The log never talks to the store. It offers closed segments, and the broker sets its highest remote offset. Local
+// retention then deletes the copied segments, and keeps the log start, the leader epochs and the producers.
 //
 // Thread safety: safe for all threads. Methods that return a Result may wait for the disk, and so may truncations() and
 // set_highest_remote_offset(). An event loop may call the others.
