@@ -28,6 +28,14 @@ struct StartupTopic {
   bool operator==(const StartupTopic&) const = default;
 };
 
+// One --broker-override flag.
+struct BrokerOverride {
+  std::int32_t broker = 0;  // from 1 to RunBroker::brokers
+  std::string key;
+  std::string value;
+  bool operator==(const BrokerOverride&) const = default;
+};
+
 enum class LogFormat : std::uint8_t { text, json };
 
 struct RunBroker {
@@ -40,6 +48,9 @@ struct RunBroker {
   LogFormat log_format = LogFormat::text;
   std::optional<std::int32_t> brokers;  // of a local cluster; absent for one broker by itself
   std::optional<std::string> remote_storage;
+  bool faults = false;                           // only with `ephemeral`
+  std::optional<std::string> from_dir;           // only with `ephemeral`, and only with a temporary data directory
+  std::vector<BrokerOverride> broker_overrides;  // in order; only with `brokers`
   bool operator==(const RunBroker&) const = default;
 };
 using Command = std::variant<RunBroker, ShowHelp, ShowVersion>;
