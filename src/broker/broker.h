@@ -68,6 +68,7 @@ class ClusterMember;
 class ClusterRole;
 class DelayedOperations;
 class FailureMonitor;
+class FaultRules;
 class FetchService;
 class FetchSessionCache;
 class IsrManager;
@@ -125,6 +126,8 @@ class Broker {
     Executor* remote_executor = nullptr;
     // If set, it takes the place of the configured store, whose layout still applies. It does not switch tiering on.
     std::shared_ptr<remote_log::ObjectStore> object_store = nullptr;
+    // Internal, for --faults. If set, these rules are applied to the requests of clients. Brokers may share them.
+    std::shared_ptr<FaultRules> faults = nullptr;
   };
   // Opens the directories (formatting empty ones), replays metadata, loads logs and takes leadership. When it returns,
   // requests succeed; listening is the caller's. A partition whose log still recovers (partitions().loading() says how

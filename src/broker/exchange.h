@@ -24,6 +24,7 @@ namespace cordwood::broker {
 
 class Authorizer;
 class Broker;
+class PartitionErrors;
 class RequestMeter;
 class RequestPipeline;
 
@@ -100,6 +101,9 @@ class Exchange {
   // Null unless quotas existed when the request arrived. See request_meter.h.
   const std::shared_ptr<RequestMeter>& meter() const { return meter_; }
   void set_meter(std::shared_ptr<RequestMeter> meter) { meter_ = std::move(meter); }
+  // Usually null. Errors that the pipeline has chosen for partitions of a fetch session. See api/partition_errors.h.
+  const PartitionErrors* partition_errors() const { return partition_errors_.get(); }
+  void set_partition_errors(std::shared_ptr<const PartitionErrors> errors) { partition_errors_ = std::move(errors); }
   const Admission& admission() const { return admission_; }
   // Makes a Fetch count in the metrics of its kind too. Call it once.
   void set_fetch_kind(FetchKind kind);
@@ -182,6 +186,7 @@ class Exchange {
   DurationMs min_pause_{0};
   std::shared_ptr<RequestMeter> meter_;
   std::optional<FetchKind> fetch_kind_;
+  std::shared_ptr<const PartitionErrors> partition_errors_;
 };
 
 }  // namespace cordwood::broker
