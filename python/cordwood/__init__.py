@@ -7,7 +7,9 @@ With pytest, the fixture `cordwood_broker` does the same. Cluster and `cordwood_
 """
 
 from cordwood._binary import binary_path
-from cordwood._broker import Broker, BrokerError
+from cordwood._broker import Broker
 from cordwood._cluster import Cluster
+from cordwood._errors import BrokerError
+from cordwood._faults import Fault
 
-__all__ = ["Broker", "BrokerError", "Cluster", "binary_path"]
+__all__ = ["Broker", "BrokerError", "Cluster", "Fault", "binary_path"]

@@ -1,4 +1,4 @@
-"""The Broker class."""
+"""The Broker class, which starts and stops the binary. Its base classes call the control API."""
 
 from __future__ import annotations
 
@@ -11,34 +11,32 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qs, urlsplit
 
 from cordwood._binary import binary_path
+from cordwood._control import ControlClient
+from cordwood._errors import BrokerError
+from cordwood._faults import _FaultInjection
+from cordwood._flags import setting_texts, topic_texts
 from cordwood._process import BrokerProcess
+from cordwood._storage import _StorageTasks
 
 if TYPE_CHECKING:
     from typing_extensions import Self
 
 
-class BrokerError(RuntimeError):
-    """The broker failed to start or stop, or is in the wrong state for the call. `log` holds its log."""
-
-    __module__ = "cordwood"  # Tracebacks show the public name.
-
-    def __init__(self, message: str, log: str = "") -> None:
-        super().__init__(message)
-        self.log = log
-
-
-class Broker:
+class Broker(_FaultInjection, _StorageTasks):
     """A single-node Kafka-compatible broker in a child process. Use it in a `with` statement, or call start and stop.
 
-    A broker that is not stopped runs until the interpreter exits. Any thread may use it, but only one at a time.
+    A broker that is not stopped runs until the interpreter exits. Any thread may start or stop it, but only one at a
+    time. While it runs, any number of threads may use its other members.
 
     Args:
         topics: The topics to create, as names with partition counts, or as names alone for `num.partitions`.
         settings: Broker settings by Kafka's names. KAFKA_* environment variables are ignored.
         data_dir: A data directory, which is kept. The default is a temporary one that is removed on stop.
         port: The client port on 127.0.0.1. The default is a free port.
-        timeout: How many seconds to wait for the start, and for the stop.
+        timeout: How many seconds to wait for the start, for the stop, and for each other call.
         binary: Another cordwood binary than the one in this package.
+        faults: Allows return_error(), delay(), disconnect() and drop_response().
+        from_dir: A stopped data directory or a backup. Each start makes a private copy of it. It excludes `data_dir`.
     """
 
     def __init__(
@@ -50,15 +48,22 @@ class Broker:
         port: int | None = None,
         timeout: float = 60,
         binary: str | os.PathLike[str] | None = None,
+        faults: bool = False,
+        from_dir: str | os.PathLike[str] | None = None,
     ) -> None:
         if not timeout > 0:
             raise ValueError(f"timeout must be a positive number of seconds, not {timeout!r}")
         settings = settings or {}
         self._command = [os.fspath(binary or binary_path()), "broker", "--ephemeral"]
-        self._command += [f"--topic={topic}" for topic in _topic_arguments(topics)]
-        self._command += [f"--override={key}={_setting_text(key, value)}" for key, value in settings.items()]
+        self._command += [f"--topic={topic}" for topic in topic_texts(topics)]
+        self._command += [f"--override={setting}" for setting in setting_texts(settings)]
         if data_dir is not None:
             self._command.append(f"--data-dir={Path(data_dir).absolute()}")
+        if faults:
+            self._command.append("--faults")
+        if from_dir is not None:
+            self._command.append(f"--from={Path(from_dir).absolute()}")
+        self._copies_data = from_dir is not None
         self._keeps_data = data_dir is not None or "log.dirs" in settings or "log.dir" in settings
         self._advertises_own_port = "advertised.listeners" not in settings
         self._reuses_ports = True
@@ -70,6 +75,9 @@ class Broker:
         self._process: BrokerProcess | None = None  # From start() to stop().
         self._earlier_log = ""
         self._ready: dict[str, Any] | None = None
+        self._control_client = ControlClient()
+        self._allows_faults = faults
+        self._added_faults = []
 
     def start(self) -> Self:
         """Returns once the topics exist and the broker serves requests. A later start uses the same ports again.
@@ -105,6 +113,7 @@ class Broker:
         process = self._process = BrokerProcess()
         try:
             self._ready = self._launch(process, command)
+            self._control_client = ControlClient(process, self._ready, self._timeout, self._earlier_log)
         except BaseException:
             self.kill()
             raise
@@ -139,6 +148,7 @@ class Broker:
         if process is None:
             return
         try:
+            self._save_final_hits()
             in_time = process.close(self._timeout)
         finally:
             self.kill()
@@ -150,12 +160,18 @@ class Broker:
 
     def kill(self) -> None:
         """Ends the broker with SIGKILL, as in a crash, and removes its temporary directory."""
-        if self._process is not None:
+        if self._process is None:
+            return
+        try:
+            self._save_final_hits()
+        finally:
             self._process.close(timeout=0)
             self._earlier_log, self._process = self.log, None
 
     def restart(self) -> None:
         """Stops the broker and starts it again with the same port and data. This needs `data_dir`."""
+        if self._copies_data:
+            raise BrokerError("restart() cannot keep the copy of from_dir; stop() and start() give a fresh copy")
         if not self._keeps_data:
             raise BrokerError("restart() needs data_dir, because a temporary directory is removed on stop")
         self.stop()
@@ -232,22 +248,6 @@ class Broker:
         if self._ready is None:
             raise BrokerError("the broker has not been started; use it in a `with` statement or call start()")
         return self._ready[field]
-
-
-def _topic_arguments(topics: Mapping[str, int] | Iterable[str]) -> list[str]:
-    if isinstance(topics, Mapping):
-        return [f"{name}:{partitions}" for name, partitions in topics.items()]
-    return [topics] if isinstance(topics, str) else list(topics)
-
-
-def _setting_text(key: str, value: object) -> str:
-    if value is None:
-        raise TypeError(f"the setting {key} is None; leave it out for the default, or use '' for an empty value")
-    if isinstance(value, bool):
-        return str(value).lower()
-    if isinstance(value, (list, tuple)):
-        return ",".join(_setting_text(key, item) for item in value)
-    return str(value)
 
 
 def _describe_exit(code: int | None) -> str:

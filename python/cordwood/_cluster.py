@@ -2,25 +2,35 @@
 
 from __future__ import annotations
 
-import http.client
 from collections.abc import Iterable, Mapping
 from typing import Any
-from urllib.parse import urlsplit
 
-from cordwood._broker import Broker, BrokerError
+from cordwood._broker import Broker
+from cordwood._errors import BrokerError
+from cordwood._flags import setting_texts, settings_by_broker
 
 
 class Cluster(Broker):
     """Several brokers with real replication, in one child process. Use it like a Broker.
 
     The brokers have the ids 1 to `brokers`. Topics get up to three replicas unless their creator or a setting says
-    otherwise. The other arguments are those of Broker. With `port`, the brokers listen on consecutive ports. Without
-    it, start() picks free ones each time; start_broker() always keeps a broker's port.
+    otherwise. `broker_settings` has settings for single brokers by id, such as {1: {"broker.rack": "a"}}, which take
+    precedence over `settings`. The other arguments are those of Broker. With `port`, the brokers listen on consecutive
+    ports. Without it, start() picks free ones each time; start_broker() always keeps a broker's port.
     """
 
-    def __init__(self, topics: Mapping[str, int] | Iterable[str] = (), *, brokers: int = 3, **arguments: Any) -> None:
+    def __init__(
+        self,
+        topics: Mapping[str, int] | Iterable[str] = (),
+        *,
+        brokers: int = 3,
+        broker_settings: Mapping[int, Mapping[str, object]] | None = None,
+        **arguments: Any,
+    ) -> None:
         super().__init__(topics, **arguments)
         self._command.append(f"--brokers={brokers}")
+        for broker_id, settings in settings_by_broker(broker_settings).items():
+            self._command += [f"--broker-override={broker_id}:{setting}" for setting in setting_texts(settings)]
         # The ports after a free one may be in use, so a later start cannot ask for them.
         self._reuses_ports = False
 
@@ -54,16 +64,4 @@ class Cluster(Broker):
             raise BrokerError("the cluster is not running; use it in a `with` statement or call start()", self.log)
         if broker_id not in self.addresses:
             raise ValueError(f"there is no broker {broker_id!r}; the ids are 1 to {len(self.addresses)}")
-        headers = {"Authorization": f"Bearer {self._reported('control_token')}", "Content-Type": "application/json"}
-        # Unlike urllib, http.client ignores proxy variables.
-        connection = http.client.HTTPConnection(urlsplit(self._reported("control_url")).netloc, timeout=self._timeout)
-        try:
-            connection.request("POST", f"/brokers/{int(broker_id)}/{action}", "{}", headers)
-            response = connection.getresponse()
-            reason = None if response.status == http.client.OK else response.read().decode(errors="replace").strip()
-        except (OSError, http.client.HTTPException) as error:
-            reason = str(error)
-        finally:
-            connection.close()
-        if reason is not None:
-            raise BrokerError(f"cannot {action} broker {broker_id}: {reason}", self.log)
+        self._control_client.post(f"/brokers/{int(broker_id)}/{action}", {}, f"{action} broker {broker_id}")

@@ -9,6 +9,7 @@ from typing import Any, Callable
 import pytest
 
 from cordwood import Broker, Cluster
+from cordwood._flags import settings_by_broker
 
 _MAX_LOG_LINES = 200
 
@@ -27,7 +28,7 @@ class _BrokerFactory:
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "cordwood(topics=..., settings=..., ...): arguments for cordwood_broker and cordwood_cluster",
+        "cordwood(topics=..., settings=..., faults=..., ...): arguments for cordwood_broker and cordwood_cluster",
     )
 
 
@@ -54,6 +55,7 @@ def cordwood_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
 def _marker_arguments(request: pytest.FixtureRequest) -> dict[str, Any]:
     arguments: dict[str, Any] = {}
     settings: dict[str, object] = {}
+    broker_settings: dict[int, dict[str, object]] = {}
     # From the module to the test, so that the closest marker wins.
     for node in request.node.listchain():
         for marker in node.own_markers:
@@ -63,6 +65,10 @@ def _marker_arguments(request: pytest.FixtureRequest) -> dict[str, Any]:
                 raise TypeError("@pytest.mark.cordwood takes only keyword arguments, such as topics={'orders': 3}")
             arguments.update(marker.kwargs)
             settings.update(marker.kwargs.get("settings") or {})
+            for broker_id, values in settings_by_broker(marker.kwargs.get("broker_settings")).items():
+                broker_settings.setdefault(broker_id, {}).update(values)
+    if broker_settings:
+        arguments["broker_settings"] = broker_settings
     return {**arguments, "settings": settings}
 
 
