@@ -7,6 +7,7 @@
 
 #include "broker/broker.h"
 #include "broker/role/cluster_role.h"
+#include "storage/repair/segment_scrub.h"
 
 namespace cordwood::broker {
 namespace {
@@ -43,12 +44,19 @@ Result<std::optional<Offset>> Maintenance::roll(const TopicPartition& partition)
 
 Result<Maintenance::Retained> Maintenance::apply_retention(const TopicPartition& partition) const {
   return maintain_log(broker_, partition, [&](storage::PartitionLog& log) -> Result<Retained> {
+    const TimestampMs now = broker_.clock().now();
+    // As in the periodic check, a timestamp that may be corrupt must not delete a segment.
+    if (TRY(log.retention_due(now)) && storage::check_suspect_segments(*broker_.environment().fs, log)) {
+      return Error{Errc::closed, "its log is being repaired"};
+    }
     // Segments must not be deleted while the cleaner reads them.
     storage::LogCleaner& cleaner = broker_.logs().cleaner();
     cleaner.abort_and_pause(partition);
-    auto deleted = log.apply_retention(broker_.clock().now());
+    auto deleted = log.apply_retention(now);
     cleaner.resume(partition);
     if (!deleted) return deleted.error();
+    // Followers learn the new start from their waiting fetches.
+    if (const auto replica = broker_.partitions().find(partition)) replica->wake_all();
     return Retained{*std::move(deleted), log.log_start_offset()};
   });
 }
@@ -56,6 +64,13 @@ Result<Maintenance::Retained> Maintenance::apply_retention(const TopicPartition&
 Result<std::optional<storage::CleanerStatus::Run>> Maintenance::compact(const TopicPartition& partition) const {
   return maintain_log(broker_, partition,
                       [&](storage::PartitionLog&) { return broker_.logs().cleaner().clean_now(partition); });
+}
+
+Result<void> Maintenance::compact_fully(const TopicPartition& partition,
+                                        const std::function<bool()>& is_cancelled) const {
+  return maintain_log(broker_, partition, [&](storage::PartitionLog&) {
+    return broker_.logs().cleaner().clean_fully(partition, is_cancelled);
+  });
 }
 
 Result<std::size_t> Maintenance::rebuild_indexes(const TopicPartition& partition) const {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -39,6 +40,10 @@ class Maintenance {
   // not compacted, and with Errc::locked while the cleaner is paused for the log, as during a move or a truncation.
   // It also fails with that code if the background cleaner is still working on the log after ten seconds.
   Result<std::optional<storage::CleanerStatus::Run>> compact(const TopicPartition& partition) const;
+
+  // Rolls the log, compacts all that the topic's settings allow, and removes expired tombstones. See
+  // LogCleaner::clean_fully().
+  Result<void> compact_fully(const TopicPartition& partition, const std::function<bool()>& is_cancelled) const;
 
   // Rebuilds the offset and time indexes. Returns the number of segments.
   Result<std::size_t> rebuild_indexes(const TopicPartition& partition) const;

@@ -52,15 +52,22 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
   base = with_cluster_defaults(std::move(base), options.brokers);
   const std::optional<InternalLogin> login =
       is_security_configured(base) ? std::optional(InternalLogin::generate()) : std::nullopt;
-  const auto route_inter_broker_traffic = [&login](broker::Config& member) -> Result<void> {
-    if (login) return secure_inter_broker_traffic(member, *login);
-    keep_inter_broker_traffic_local(member);
-    return {};
+  const auto config_of = [&](NodeId id, const broker::ControllerAddress& controller,
+                             const std::string& cluster_id) -> Result<broker::Config> {
+    const auto own = options.own_configs.find(id);
+    broker::Config member =
+        member_config(own == options.own_configs.end() ? base : with_cluster_defaults(own->second, options.brokers), id,
+                      controller, cluster_id);
+    if (login) {
+      TRY(secure_inter_broker_traffic(member, *login));
+    } else {
+      keep_inter_broker_traffic_local(member);
+    }
+    return member;
   };
   // A trial, because the real settings depend on the controller.
   for (std::int32_t id = 1; id <= options.brokers; ++id) {
-    broker::Config config = member_config(base, NodeId{id}, {}, "");
-    TRY(route_inter_broker_traffic(config));
+    broker::Config config = TRY(config_of(NodeId{id}, {}, ""));
     TRY(Node::bind(environment, std::move(config)));
   }
 
@@ -83,8 +90,7 @@ Result<std::unique_ptr<LocalCluster>> LocalCluster::bind(const storage::LogEnvir
     if (outer) outer(config);
   };
   for (std::int32_t id = 1; id <= options.brokers; ++id) {
-    broker::Config config = member_config(base, NodeId{id}, cluster->controller_->address(), cluster->cluster_id());
-    TRY(route_inter_broker_traffic(config));
+    broker::Config config = TRY(config_of(NodeId{id}, cluster->controller_->address(), cluster->cluster_id()));
     cluster->controller_->connect_broker(config);
     cluster->members_.push_back(TRY(LocalMember::bind(environment, std::move(config), options.start, options.hooks)));
   }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -26,6 +27,9 @@ class LocalCluster final : public ClusterControl {
     broker::Broker::StartOptions start;  // for each broker
     LocalMember::Hooks hooks;
     std::function<std::string(NodeId)> inspector_url;  // may be empty
+    // These brokers are derived from their own settings instead of `base`. The listeners, the directories and the
+    // authorizer must be those of `base`.
+    std::map<NodeId, broker::Config> own_configs = {};
   };
 
   // Starts the controller and binds the brokers' ports. A port that is in use leaves the directories alone.

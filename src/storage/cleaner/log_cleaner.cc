@@ -27,6 +27,15 @@ DurationMs retry_delay(std::int32_t faults_in_a_row) {
   return std::min(delay, kLongestRetry);
 }
 
+Error log_is_claimed(const TopicPartition& partition) {
+  return Error{Errc::locked, fmt::format("{} is being compacted, moved or truncated", partition.to_string())};
+}
+
+Result<CleaningVerdict> judge_log(const PartitionLog& log, std::optional<Offset> checkpoint, TimestampMs now) {
+  const CleanableFacts facts = TRY(log.cleanable_facts(checkpoint));
+  return judge(facts, log.config(), now);
+}
+
 ByteCount share(ByteCount all, int threads) { return {all.value / std::max(threads, 1)}; }
 
 }  // namespace
@@ -177,7 +186,7 @@ bool LogCleaner::clean_once() {
   return round(map);
 }
 
-Result<std::optional<CleanerStatus::Run>> LogCleaner::clean_now(const TopicPartition& partition) {
+Result<LogCleaner::ManagedLog> LogCleaner::find_compacted_log(const TopicPartition& partition) const {
   const std::vector<ManagedLog> logs = owner_.logs();
   const auto managed = std::ranges::find(logs, partition, [](const ManagedLog& one) { return one.log->partition(); });
   if (managed == logs.end())
@@ -185,33 +194,73 @@ Result<std::optional<CleanerStatus::Run>> LogCleaner::clean_now(const TopicParti
   if (!managed->log->config().cleanup_compact) {
     return Error{Errc::invalid, fmt::format("{} is not compacted: its cleanup.policy is delete", partition.to_string())};
   }
+  return *managed;
+}
+
+Result<CleanerStatus::Run> LogCleaner::clean_on_request(const Candidate& candidate, const Claim& claim) {
   CleanerOptions options;
   {
     MutexLock lock(mu_);
     options = options_;
   }
-  const std::shared_ptr<Claim> claimed = claim_when_idle(partition);
-  if (!claimed)
-    return Error{Errc::locked, fmt::format("{} is being compacted, moved or truncated", partition.to_string())};
-  const auto facts = managed->log->cleanable_facts(checkpoints_.find(managed->directory, partition));
-  if (!facts) {
-    release(partition);
-    return facts.error();
-  }
-  Candidate candidate{*managed, judge(*facts, managed->log->config(), env_.clock->now())};
-  if (!candidate.verdict.is_due() && candidate.verdict.decision != CleaningDecision::not_dirty_enough) {
-    release(partition);
-    return std::optional<CleanerStatus::Run>();
-  }
   // The cleaner's own threads have the share for compaction.
   MemoryReservation reservation;
   if (env_.memory) reservation = env_.memory->large_work()->reserve_anyway(map_memory(options));
   OffsetMap map(map_memory(options), options.load_factor, *env_.random);
-  const bool cleaned = clean(candidate, claimed, map, record::WhenMemoryIsShort::exceed_budget);
+  const bool cleaned = clean(candidate, claim, map, record::WhenMemoryIsShort::exceed_budget);
+  const TopicPartition& partition = candidate.managed.log->partition();
   const std::optional<CleanerStatus> now = status(partition);
-  if (cleaned && now && now->last_run) return now->last_run;
+  if (cleaned && now && now->last_run) return *now->last_run;
   if (now && now->last_error) return *now->last_error;
   return Error{Errc::closed, fmt::format("the compaction of {} was stopped", partition.to_string())};
+}
+
+Result<std::optional<CleanerStatus::Run>> LogCleaner::clean_now(const TopicPartition& partition) {
+  const ManagedLog managed = TRY(find_compacted_log(partition));
+  const std::shared_ptr<Claim> claimed = claim_when_idle(partition);
+  if (!claimed) return log_is_claimed(partition);
+  const auto clean_if_dirty = [&]() -> Result<std::optional<CleanerStatus::Run>> {
+    const CleaningVerdict verdict =
+        TRY(judge_log(*managed.log, checkpoints_.find(managed.directory, partition), env_.clock->now()));
+    if (verdict.cleanable_bytes == ByteCount{0}) return std::optional<CleanerStatus::Run>();
+    return std::optional(TRY(clean_on_request({managed, verdict}, *claimed)));
+  };
+  auto run = clean_if_dirty();
+  release(partition);
+  return run;
+}
+
+Result<void> LogCleaner::clean_fully(const TopicPartition& partition, const std::function<bool()>& is_cancelled) {
+  const ManagedLog managed = TRY(find_compacted_log(partition));
+  abort_and_pause(partition);
+  std::shared_ptr<Claim> claimed;
+  {
+    // The pause becomes a claim in one step, so that the cleaner cannot take the log again in between.
+    MutexLock lock(mu_);
+    claimed = claims_.at(partition);
+    if (--claimed->pauses > 0) return log_is_claimed(partition);
+    claimed->running = true;
+    claimed->is_cancelled = is_cancelled;
+  }
+  Result<void> cleaned = clean_claimed_fully(managed, *claimed);
+  release(partition);
+  return cleaned;
+}
+
+Result<void> LogCleaner::clean_claimed_fully(const ManagedLog& managed, const Claim& claim) {
+  PartitionLog& log = *managed.log;
+  TRY(log.roll());
+  const TimestampMs now = env_.clock->now();
+  CleaningVerdict verdict = TRY(judge_log(log, checkpoints_.find(managed.directory, log.partition()), now));
+  // A pass needs a dirty part, and only a pass removes expired tombstones.
+  if (verdict.cleanable_bytes == ByteCount{0}) verdict = TRY(judge_log(log, std::nullopt, now));
+  // A pass ends early if its offset map is full. Segments that are rolled meanwhile must not prolong the call.
+  const Offset end = verdict.first_uncleanable;
+  while (verdict.cleanable_bytes > ByteCount{0} && verdict.first_dirty < end) {
+    const CleanerStatus::Run run = TRY(clean_on_request({managed, verdict}, claim));
+    verdict = TRY(judge_log(log, run.to, now));
+  }
+  return {};
 }
 
 bool LogCleaner::is_enabled() const {
@@ -234,15 +283,16 @@ bool LogCleaner::round(OffsetMap& map) {
     if (!claimed) continue;
     // Before the claim it may also have been cleaned, truncated, or deleted and its name given to another.
     const ManagedLog& managed = candidate.managed;
-    const auto facts = managed.log->cleanable_facts(checkpoints_.find(managed.directory, managed.log->partition()));
-    const auto verdict = facts ? std::optional(judge(*facts, managed.log->config(), env_.clock->now())) : std::nullopt;
+    const Result<CleaningVerdict> verdict =
+        judge_log(*managed.log, checkpoints_.find(managed.directory, managed.log->partition()), env_.clock->now());
     if (!verdict || !verdict->is_due()) {
       release(managed.log->partition());
       continue;
     }
-    cleaned = clean({managed, *verdict}, claimed, map,
+    cleaned = clean({managed, *verdict}, *claimed, map,
                     may_postpone(managed.log->partition()) ? record::WhenMemoryIsShort::fail
                                                            : record::WhenMemoryIsShort::exceed_budget);
+    release(managed.log->partition());
     break;
   }
   if (!stopping_.load()) delete_from_compacted();
@@ -346,11 +396,12 @@ void LogCleaner::release(const TopicPartition& partition) {
   const auto it = claims_.find(partition);
   it->second->running = false;
   it->second->aborted.store(false);
+  it->second->is_cancelled = nullptr;
   if (it->second->pauses == 0) claims_.erase(it);
   changed_.notify_all();
 }
 
-bool LogCleaner::clean(const Candidate& candidate, const std::shared_ptr<Claim>& claim, OffsetMap& map,
+bool LogCleaner::clean(const Candidate& candidate, const Claim& claim, OffsetMap& map,
                        record::WhenMemoryIsShort when_memory_is_short) {
   PartitionLog& log = *candidate.managed.log;
   CleanerStatus::Run run;
@@ -362,9 +413,9 @@ bool LogCleaner::clean(const Candidate& candidate, const std::shared_ptr<Claim>&
     settings.read_buffer = ByteCount{std::max<std::int64_t>(share(options_.io_buffer_size, options_.threads).value / 2, 1)};
   }
   settings.when_memory_is_short = when_memory_is_short;
-  settings.between = [&](ByteCount bytes) { return between(*claim, bytes); };
+  settings.between = [&](ByteCount bytes) { return between(claim, bytes); };
   Result<PassResult> result = clean_log(log, env_, candidate.verdict, map, settings);
-  const bool was_aborted = claim->aborted.load() || stopping_.load();
+  const bool was_aborted = claim.aborted.load() || stopping_.load();
   if (result) {
     run.took = env_.clock->now() - run.started;
     run.to = result->end;
@@ -380,17 +431,16 @@ bool LogCleaner::clean(const Candidate& candidate, const std::shared_ptr<Claim>&
   if (!was_aborted && (result || result.error().code != Errc::closed)) {
     write_checkpoint(candidate.managed, result ? result->end : candidate.verdict.first_dirty);
   }
-  release(log.partition());
   return result.has_value();
 }
 
 Result<void> LogCleaner::between(const Claim& claim, ByteCount bytes) {
   const auto stopped = [&] { return claim.aborted.load() || stopping_.load(); };
-  if (!stopped()) {
+  if (!stopped() && !claim.is_cancelled) {
     const DurationNs pause = throttle_.note(bytes);
     if (pause > DurationNs{0}) wait(pause, claim);
   }
-  if (stopped()) return Error{Errc::closed, "the compaction was stopped"};
+  if (stopped() || (claim.is_cancelled && claim.is_cancelled())) return Error{Errc::closed, "the compaction was stopped"};
   return {};
 }
 

@@ -97,6 +97,11 @@ class LogCleaner {
   // failed with. If the cleaner is working on the log, this waits for up to ten seconds, and then fails with locked.
   Result<std::optional<CleanerStatus::Run>> clean_now(const TopicPartition& partition);
 
+  // Rolls the log, and compacts on this thread all that its settings allow. Unlike clean_now(), it also removes the
+  // expired tombstones of a log that is clean, aborts the cleaner's own work on the log, and is not throttled.
+  // Errors: those of clean_now() and of the roll; closed once `is_cancelled` returns true.
+  Result<void> clean_fully(const TopicPartition& partition, const std::function<bool()>& is_cancelled);
+
   // Whether retention of the compacted logs is the cleaner's.
   bool is_enabled() const;
 
@@ -124,19 +129,23 @@ class LogCleaner {
     std::atomic<bool> aborted{false};
     int pauses = 0;        // of those that wait for its end, or hold it
     bool running = false;  // a run, or retention
+    std::function<bool()> is_cancelled;  // set only by clean_fully()
   };
   struct Candidate {
     ManagedLog managed;
     CleaningVerdict verdict;
   };
 
+  Result<ManagedLog> find_compacted_log(const TopicPartition& partition) const;
+  Result<CleanerStatus::Run> clean_on_request(const Candidate& candidate, const Claim& claim);
+  Result<void> clean_claimed_fully(const ManagedLog& managed, const Claim& claim);
   std::vector<Candidate> look_at_logs();
   std::optional<CleaningVerdict> look_at(const ManagedLog& managed);
   void note_verdict(const TopicPartition& partition, const CleaningVerdict& verdict, TimestampMs now);
   std::shared_ptr<Claim> claim(const TopicPartition& partition);
   std::shared_ptr<Claim> claim_when_idle(const TopicPartition& partition);
   void release(const TopicPartition& partition);
-  bool clean(const Candidate& candidate, const std::shared_ptr<Claim>& claim, OffsetMap& map,
+  bool clean(const Candidate& candidate, const Claim& claim, OffsetMap& map,
              record::WhenMemoryIsShort when_memory_is_short);
   ByteCount map_memory(const CleanerOptions& options) const;
   void report_lowered_buffer(const CleanerOptions& options) const;
