@@ -1,5 +1,6 @@
-"""The error type, the architectures and the subprocess call that all packaging modules share."""
+"""The error type, the architectures, the subprocess call and the date that all packaging modules share."""
 
+import os
 import platform
 import subprocess
 from collections.abc import Mapping
@@ -46,3 +47,14 @@ def run(*command: str | Path, cwd: Path | None = None, env: Mapping[str, str] | 
         shown = " ".join(map(str, command[:6]))
         raise PackagingError(f"`{shown}` exited with {done.returncode}:\n{done.stderr or done.stdout}".rstrip())
     return done.stdout
+
+
+def source_date() -> int:
+    if value := os.environ.get("SOURCE_DATE_EPOCH"):
+        if not value.isdecimal():
+            raise PackagingError(f"SOURCE_DATE_EPOCH must be a number of seconds since 1970, not '{value}'")
+        return int(value)
+    try:
+        return int(run("git", "log", "-1", "--format=%ct", cwd=SOURCE))
+    except PackagingError:
+        return int((SOURCE / "CMakeLists.txt").stat().st_mtime)  # The sources are not a git checkout.

@@ -3,9 +3,15 @@
 import gzip
 import io
 import os
+import stat
 import tarfile
+import time
+import zipfile
+from collections.abc import Container
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
+
+OLDEST_ZIP_TIME = 315532800  # 1980-01-01
 
 
 @dataclass(frozen=True)
@@ -54,6 +60,22 @@ class FileTree:
 
     def to_tar_gz(self, level: int) -> bytes:
         return gzip.compress(self.to_tar(), level, mtime=0)
+
+    def to_zip(self, uncompressed: Container[str] = ()) -> bytes:
+        """Leaves out links and owners. A jar's manifest comes first, where Java's stream reader expects it."""
+        buffer = io.BytesIO()
+        date = time.gmtime(max(self.mtime, OLDEST_ZIP_TIME))[:6]
+        with zipfile.ZipFile(buffer, "w") as archive:
+            for path in sorted(self.entries, key=lambda path: (path not in ("META-INF", "META-INF/MANIFEST.MF"), path)):
+                entry = self.entries[path]
+                if entry.kind == tarfile.SYMTYPE:
+                    continue
+                is_directory = entry.kind == tarfile.DIRTYPE
+                info = zipfile.ZipInfo(f"{path}/" if is_directory else path, date)
+                info.external_attr = ((stat.S_IFDIR if is_directory else stat.S_IFREG) | entry.mode) << 16
+                is_stored = is_directory or path in uncompressed
+                archive.writestr(info, entry.content, zipfile.ZIP_STORED if is_stored else zipfile.ZIP_DEFLATED)
+        return buffer.getvalue()
 
     def write_to(self, directory: Path) -> None:
         """Creates `directory` with the entries in it. They belong to the current user."""

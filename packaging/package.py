@@ -15,9 +15,10 @@ from pathlib import Path
 import deb
 import elf
 import image
+import jar
 import notices
 from build_tree import BuildTree
-from common import SOURCE, PackagingError, run
+from common import SOURCE, PackagingError, run, source_date
 from file_tree import FileTree
 from payload import Payload, Settings, check_fit_for_users, generate_command_files, prepare
 
@@ -51,18 +52,8 @@ FORMATS: dict[str, Callable[[Payload, Settings], list[Path]]] = {
     "image": image.build_image,
     "rootfs": image.build_rootfs,
 }
-DEFAULT_FORMATS = ["tarball", "deb", "wheel", "image"]
-
-
-def source_date() -> int:
-    if value := os.environ.get("SOURCE_DATE_EPOCH"):
-        if not value.isdecimal():
-            raise PackagingError(f"SOURCE_DATE_EPOCH must be a number of seconds since 1970, not '{value}'")
-        return int(value)
-    try:
-        return int(run("git", "log", "-1", "--format=%ct", cwd=SOURCE))
-    except PackagingError:
-        return int((SOURCE / "CMakeLists.txt").stat().st_mtime)  # The sources are not a git checkout.
+JAR = "jar"  # Unlike the other formats, it holds all architectures in one file.
+DEFAULT_FORMATS = ["tarball", "deb", "wheel", "image", JAR]
 
 
 def write_checksums(directory: Path) -> None:
@@ -70,6 +61,11 @@ def write_checksums(directory: Path) -> None:
     packages = sorted(directory.glob("*cordwood[-_]*"))
     lines = [f"{hashlib.sha256(file.read_bytes()).hexdigest()}  {file.name}\n" for file in packages if file.is_file()]
     (directory / CHECKSUMS).write_text("".join(lines))
+
+
+def print_files(paths: list[Path]) -> None:
+    for path in paths:
+        print(f"  {path.stat().st_size / 1e6:5.1f} MB  {os.path.relpath(path)}", flush=True)
 
 
 def package(builds: list[BuildTree], formats: list[str], settings: Settings) -> None:
@@ -80,14 +76,18 @@ def package(builds: list[BuildTree], formats: list[str], settings: Settings) -> 
     with tempfile.TemporaryDirectory(prefix="cordwood-package-") as scratch:
         # A native binary saves running the other one in an emulator.
         commands = generate_command_files(max(builds, key=lambda build: build.architecture.is_native), Path(scratch))
-        for number, build in enumerate(builds):
-            payload = prepare(build, commands, Path(scratch, str(number)))
+        payloads = [prepare(build, commands, Path(scratch, str(number))) for number, build in enumerate(builds)]
+        for payload in payloads:
+            build = payload.build
             print(f"{payload.base_name} needs glibc {elf.minimum_glibc(payload.binary)} or later")
             if not settings.development and build.mentions_own_path(build.binary.read_bytes()):
                 print(f"warning: {build.binary} contains its build path, so it is not reproducible", file=sys.stderr)
             for name in formats:
-                for path in FORMATS[name](payload, settings):
-                    print(f"  {path.stat().st_size / 1e6:5.1f} MB  {os.path.relpath(path)}", flush=True)
+                if name != JAR:
+                    print_files(FORMATS[name](payload, settings))
+        if JAR in formats:
+            print(f"the Java library, for {' and '.join(build.architecture.name for build in builds)}")
+            print_files(jar.write_jars([payload.binary for payload in payloads], settings.out, settings.mtime))
     write_checksums(settings.out)
 
 
@@ -96,7 +96,10 @@ def main() -> int:
     parser.add_argument("trees", nargs="+", type=Path, metavar="TREE", help="a build tree, such as build/release")
     parser.add_argument("--out", type=Path, default=SOURCE / "dist", help="the output directory (default: dist)")
     parser.add_argument(
-        "--format", action="append", choices=FORMATS, help=f"may be repeated (default: {', '.join(DEFAULT_FORMATS)})"
+        "--format",
+        action="append",
+        choices=[*FORMATS, JAR],
+        help=f"may be repeated (default: {', '.join(DEFAULT_FORMATS)})",
     )
     parser.add_argument(
         "--development",

@@ -65,18 +65,23 @@ def another_place(clone):
 def check_package():
     def add_sysroot_script(clone):
         os.symlink("/bin/true", os.path.join(clone, "tools/arm64_sysroot.sh"))
+        shutil.copytree(os.path.join(ROOT, "java"), os.path.join(clone, "java"))
 
     def package(processor, *options):
-        return on({"uname": f"echo {processor}", "python3": ""}, prepare=add_sysroot_script, arguments=("package", *options))
+        machine = {"uname": f"echo {processor}", "python3": "", "javac": "", "mvn": ""}
+        return on(machine, prepare=add_sysroot_script, arguments=("package", *options))
 
     for processor, options, expected in [
         ("x86_64", [], "build/release build/arm64"),
         ("aarch64", [], "build/release"),
         ("x86_64", ["--arch", "arm64"], "build/arm64"),
         ("x86_64", ["--arch=native", "--format", "deb", "--format=image"], "--format=deb --format=image build/release"),
+        ("aarch64", ["--format", "jar"], "--format=jar build/release"),
     ]:
         code, said, calls = package(processor, *options)
         check(code == 0 and f"packaging/package.py {expected} CCACHE" in calls, f"package {options} on {processor}", said, calls)
+        builds_jar = "--format=jar" in expected or "--format" not in expected
+        check(("java/pom.xml" in calls) == builds_jar, f"package {options} fetches JUnit only for the jar", calls)
 
     for options, message in [
         (["--arch", "sparc"], "unknown architecture 'sparc'"),

@@ -108,8 +108,8 @@ verb_package() {
       --arch=* | --format=*) set -- "${1%%=*}" "${1#*=}" "${@:2}"; continue ;;
       --arch) architecture=${2:-} ;;
       --format)
-        [[ ${2:-} =~ ^(tarball|deb|wheel|image|rootfs)$ ]] ||
-          die "unknown format '${2:-}'; use tarball, deb, wheel, image or rootfs"
+        [[ ${2:-} =~ ^(tarball|deb|wheel|image|jar|rootfs)$ ]] ||
+          die "unknown format '${2:-}'; use tarball, deb, wheel, image, jar or rootfs"
         options+=("--format=$2")
         ;;
       *) die "unknown option '$1'; package takes --arch and --format" ;;
@@ -124,6 +124,7 @@ verb_package() {
     *) die "unknown architecture '$architecture'; use x86_64, arm64 or native" ;;
   esac
   need_release_build; need_packaging
+  if [[ ${#options[@]} = 0 || ${options[*]} = *=jar* ]]; then need_junit_api; fi
   for preset in "${presets[@]}"; do verb_build "$preset"; done
   say "packaging into dist/"
   python3 packaging/package.py "${options[@]}" "${presets[@]/#/build/}"

@@ -1,7 +1,7 @@
 # Part of ./dev: linters, generated files and benchmarks.
 
 verb_lint() {
-  need_dev_build; need_unit_tests; need_linters
+  need_dev_build; need_unit_tests; need_linters; need_kafka; need_avro; need_junit
   build_preset dev cordwood
   python3 tools/lint.py
   python3 tools/check_structure.py
@@ -56,6 +56,9 @@ verb_bench() {
     build_preset bench cordwood bench/broker_load bench/remote_lookup_bench
   elif [ "${1:-}" = decode ]; then
     need_avro
+    build_preset bench cordwood
+  elif [ "${1:-}" = junit ]; then
+    need_junit_api; need_command mvn maven
     build_preset bench cordwood
   elif [ "${1:-}" = sharing ]; then
     need_command openssl openssl; need_unit_tests; need_clang

@@ -44,7 +44,7 @@ prepare_dev_tree() {
 }
 
 prepare_release_tree() {
-  prepare_dev_tree; need_release_build; need_package_tests
+  prepare_dev_tree; need_release_build; need_package_tests; need_junit
   configure release CORDWOOD_TESTS=ON
   build_preset release cordwood
 }
@@ -56,7 +56,7 @@ test_everyday() {
 }
 
 test_ci() {
-  prepare_dev_tree; need_linters; need_clang
+  prepare_dev_tree; need_linters; need_clang; need_junit
   run_part promises dev 0
   run_part lint dev 0
   build_test_programs sanitized-units asan+ubsan fuzz_replay
@@ -66,11 +66,12 @@ test_ci() {
 # test_packages [PYTEST_ARGUMENT...]
 test_packages() {
   [ -e dist/SHA256SUMS ] || die "dist/ has no packages; run ./dev package first"
-  need_command kcat kcat; need_python_packages; need_package_tests; need_packages debootstrap
+  need_command kcat kcat; need_python_packages; need_package_tests; need_packages debootstrap; need_junit
   [ "$(uname -m)" = aarch64 ] || need_command qemu-aarch64 qemu-user
   say "testing the packages in dist/"
   rm -f build/packages.xml
-  as_root env CORDWOOD_PART=packages "PATH=$PATH" "CORDWOOD_BINARY=$root/build/release/cordwood" \
+  as_root env CORDWOOD_PART=packages "PATH=$PATH" "CORDWOOD_JUNIT_API=$CORDWOOD_JUNIT_API" \
+    "CORDWOOD_BINARY=$root/build/release/cordwood" \
     "CORDWOOD_RELEASE_BINARY=$root/build/release/cordwood" "$CORDWOOD_VENV/bin/python" -B -m pytest \
     --junitxml=build/packages.xml tests/scenarios/test_{packages,container_image}.py "$@" || [ $? = 1 ]
   record --add-report build/packages.xml
@@ -153,7 +154,7 @@ verb_test() {
 }
 
 verb_scenario() {
-  prepare_dev_tree
+  prepare_dev_tree; need_junit
   use_installed_minio
   tests/with_clients.sh -m pytest "$@"
 }

@@ -47,7 +47,11 @@ need_dev_build() {
 need_release_build() { if has_apt; then need_build g++; else need_build; fi; }
 need_unit_tests() { need_packages libgtest-dev libgmock-dev; }
 need_clang() { need_packages clang-19 libclang-rt-19-dev llvm-19; }  # llvm-19 symbolizes the sanitizers' reports
-need_linters() { need_packages clang-19 clang-format-19 clang-tidy-22 python3-clang-19; need_python_packages; }
+need_linters() {
+  need_packages clang-19 clang-format-19 clang-tidy-22 python3-clang-19
+  need_python_packages; need_java_formatter
+}
+
 # The container image takes BusyBox and netcat from this machine.
 need_packaging() { need_packages binutils ca-certificates netcat-traditional; need_command busybox busybox; }
 need_arm64() { need_packages g++-aarch64-linux-gnu; need_command qemu-aarch64 qemu-user; tools/arm64_sysroot.sh; }
@@ -128,16 +132,38 @@ need_kafka() {
   cp tests/oracle/pom.xml "$CORDWOOD_KAFKA_LIBS/.complete"
 }
 
-# Apache Avro's Java library, the oracle of the Avro decoder: build/tools/avro-libs, or CORDWOOD_AVRO_LIBS.
-need_avro() {
-  if [ -n "${CORDWOOD_AVRO_LIBS:-}" ]; then return 0; fi
-  export CORDWOOD_AVRO_LIBS=$tools/avro-libs
-  ! cmp -s tests/oracle/avro.xml "$CORDWOOD_AVRO_LIBS/.complete" || return 0
+# fetch_jars VARIABLE FOLDER POM GOAL DESCRIPTION: fills build/tools/FOLDER with a goal of Maven's dependency plugin, and
+# exports the folder as VARIABLE. If VARIABLE is set already, it names another folder with these jars.
+fetch_jars() {
+  [ -z "${!1:-}" ] || return 0
+  local folder=$tools/$2
+  export "$1=$folder"
+  ! cmp -s "$3" "$folder/.complete" || return 0
   need_command mvn maven
-  rm -rf "$CORDWOOD_AVRO_LIBS"
-  step "fetching Apache Avro from Maven" \
-    mvn -q -B -f tests/oracle/avro.xml dependency:copy-dependencies -DoutputDirectory="$CORDWOOD_AVRO_LIBS"
-  cp tests/oracle/avro.xml "$CORDWOOD_AVRO_LIBS/.complete"
+  rm -rf "$folder"
+  mkdir -p "$folder"
+  step "fetching $5 from Maven" mvn -q -B -f "$3" "dependency:$4" -DoutputDirectory="$folder"
+  cp "$3" "$folder/.complete"
+}
+
+# Apache Avro's Java library is the oracle of the Avro decoder.
+need_avro() { fetch_jars CORDWOOD_AVRO_LIBS avro-libs tests/oracle/avro.xml copy-dependencies "Apache Avro"; }
+
+# What the Java library is compiled with.
+need_junit_api() {
+  need_command javac default-jdk-headless
+  fetch_jars CORDWOOD_JUNIT_API junit-api java/pom.xml copy-dependencies "JUnit's API"
+}
+
+# What the Java library is tested with.
+need_junit() {
+  need_junit_api; need_command mvn maven
+  fetch_jars CORDWOOD_JUNIT_LIBS junit tests/oracle/junit.xml copy "JUnit 5 and 6"
+}
+
+need_java_formatter() {
+  need_command javac default-jdk-headless
+  fetch_jars CORDWOOD_JAVA_FORMATTER java-formatter tools/java_formatter.xml copy google-java-format
 }
 
 need_class_archive() {
