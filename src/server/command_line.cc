@@ -12,6 +12,7 @@
 #include "node/cluster/cluster_layout.h"
 #include "security/tls/openssl_version.h"
 #include "server/run_command.h"
+#include "server/settings/shared_keys.h"
 
 namespace cordwood::server {
 namespace {
@@ -28,12 +29,21 @@ constexpr cli::OptionSpec kBrokerOptions[] = {
      .argument = "N",
      .help = "for development: run a cluster of N brokers in this process, on consecutive ports and with its data in "
              "./cordwood-cluster"},
+    {.name = "broker-override",
+     .argument = "ID:KEY=VALUE",
+     .help = "with --brokers: set a setting, such as broker.rack, for one broker; takes precedence over --override",
+     .repeatable = true},
     {.name = "remote-storage",
      .argument = "URL",
      .help = "keep the closed segments of tiered topics in s3://BUCKET/PREFIX or file:///DIR"},
     {.name = "ephemeral",
      .help = "for tests: use a temporary directory and free ports, print one JSON line when ready, and exit when the "
              "parent process exits"},
+    {.name = "from",
+     .argument = "DIR",
+     .help = "with --ephemeral: start on a private copy of this stopped data directory or backup"},
+    {.name = "faults",
+     .help = "with --ephemeral: let the control API inject errors, delays, disconnects and lost responses"},
     {.name = "log-format",
      .argument = "FORMAT",
      .help = "the format of the log on standard error",
@@ -64,6 +74,9 @@ constexpr cli::Command kBroker{
         "With --remote-storage, a topic with remote.storage.enable=true is tiered, and local.retention.ms limits its "
         "local copy. For S3, the credentials, the region and the endpoint come from the usual AWS_* variables and files, "
         "or from rsm.config.* settings.\n\n"
+        "With --ephemeral, the JSON line has the URL and the token of a control API on loopback. Through it, a test "
+        "can roll a topic, apply its retention or compact it, stop and start the brokers of --brokers, and inject "
+        "faults.\n\n"
         "The inspector's main settings are cordwood.inspector.listener (HOST:PORT, or empty to turn it off), "
         "cordwood.inspector.token, and cordwood.inspector.actions (true allows changes from the page). It decodes "
         "records with the schemas in the topic _schemas, or with those of cordwood.inspector.schema.registry.url or "
@@ -158,6 +171,41 @@ Result<std::int32_t> parse_broker_count(const std::string& text) {
                fmt::format("--brokers must be a number from 1 to {}, not '{}'", node::kMaxLocalBrokers, text)};
 }
 
+// Its errors leave out the value, which may be a password.
+Result<BrokerOverride> parse_broker_override(const std::string& text, const RunBroker& broker) {
+  if (!broker.brokers) return Error{Errc::invalid, "--broker-override needs --brokers; for a single broker, use --override"};
+  const std::size_t equals = text.find('=');
+  const std::string name = text.substr(0, equals);
+  const std::size_t colon = name.find(':');
+  const std::optional<std::int32_t> id = cli::parse_number<std::int32_t>(name.substr(0, colon));
+  if (equals == std::string::npos || colon == std::string::npos || colon + 1 == name.size() || !id) {
+    return usage(fmt::format("--broker-override needs ID:KEY=VALUE, as in 1:broker.rack=a, not '{}{}'", name,
+                             equals == std::string::npos ? "" : "=..."));
+  }
+  if (*id < 1 || *id > *broker.brokers) {
+    return Error{Errc::invalid, fmt::format("--broker-override {}: there is no broker {}; the ids are 1 to {}", name, *id,
+                                            *broker.brokers)};
+  }
+  const std::string key = name.substr(colon + 1);
+  if (const std::optional<std::string_view> why = why_key_is_shared(key)) {
+    return Error{Errc::invalid, fmt::format("--broker-override {}: {}", name, *why)};
+  }
+  return BrokerOverride{*id, key, text.substr(equals + 1)};
+}
+
+Result<std::string> parse_from_dir(const std::string& text, const RunBroker& broker) {
+  if (text.empty() || text.starts_with("--")) return usage("--from needs a data directory or a backup");
+  if (!broker.ephemeral) return Error{Errc::invalid, "--from needs --ephemeral, because its copy of the data is temporary"};
+  std::string conflict = broker.data_dir ? "--data-dir" : "";
+  for (const auto& [key, value] : broker.overrides) {
+    if (key == "log.dirs" || key == "log.dir" || key == "metadata.log.dir") conflict = "--override " + key;
+  }
+  if (conflict.empty()) return text;
+  return Error{Errc::invalid, fmt::format("--from copies the data into a temporary directory, so it cannot be combined "
+                                          "with {}; remove one",
+                                          conflict)};
+}
+
 Result<Command> parse_broker(const std::vector<std::string>& arguments, std::size_t at) {
   const auto options = cli::parse_options(kBrokerGrammar, std::span(arguments).subspan(at));
   if (!options) return usage_of(options.error());
@@ -179,7 +227,15 @@ Result<Command> parse_broker(const std::vector<std::string>& arguments, std::siz
   }
   for (const std::string& text : options->values("brokers")) broker.brokers = TRY(parse_broker_count(text));
   broker.topics = TRY(parse_topics(options->values("topic")));
+  for (const std::string& text : options->values("broker-override")) {
+    broker.broker_overrides.push_back(TRY(parse_broker_override(text, broker)));
+  }
   broker.ephemeral = options->has("ephemeral");
+  for (const std::string& text : options->values("from")) broker.from_dir = TRY(parse_from_dir(text, broker));
+  broker.faults = options->has("faults");
+  if (broker.faults && !broker.ephemeral) {
+    return Error{Errc::invalid, "--faults needs --ephemeral, because only an ephemeral broker has the control API"};
+  }
   return Command(std::move(broker));
 }
 

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/resources/descriptor_budget.h"
+#include "broker/pipeline/faults/fault_rules.h"
 #include "inspector/broker_inspector.h"
 #include "inspector/contents/schema_settings.h"
 #include "node/cluster/internal_login.h"
@@ -46,7 +47,8 @@ ProcessRun::ProcessRun(const RunBroker& command, Clock& clock, MonotonicNs began
       clock_(clock),
       began_(began),
       logger_(logger),
-      parent_(command.ephemeral ? std::make_unique<ParentWatch>() : nullptr) {}
+      parent_(command.ephemeral ? std::make_unique<ParentWatch>() : nullptr),
+      faults_(command.faults ? std::make_shared<broker::FaultRules>() : nullptr) {}
 
 Result<BrokerSettings> ProcessRun::load_settings() {
   std::optional<io::Path> directory;
@@ -63,6 +65,7 @@ Result<BrokerSettings> ProcessRun::load_settings() {
   if (needs_generated_token(settings.config, command_)) {
     generated_token_ = node::generate_token();
     settings.config.inspector_token = generated_token_;
+    for (auto& [id, config] : settings.own_configs) config.inspector_token = generated_token_;
   }
   return settings;
 }
@@ -94,11 +97,18 @@ storage::LogEnvironment ProcessRun::environment(const broker::Config& config) {
 broker::Broker::StartOptions ProcessRun::start_options() const {
   broker::Broker::StartOptions options;
   options.loading_grace = kLoadingGrace;
+  options.faults = faults_;
   options.stop_requested = [this] { return is_stop_requested(); };
   options.max_open_segments = DescriptorBudget::for_process(command_.brokers.value_or(1)).segment_files();
   const bool is_watched = command_.log_format == LogFormat::text && ::isatty(STDERR_FILENO) == 1;
   if (is_watched && !command_.brokers) options.progress = show_loading_progress;
   return options;
+}
+
+Result<std::unique_ptr<ControlPort>> ProcessRun::open_control_port(std::unique_ptr<ControlledBrokers> brokers,
+                                                                   const broker::Config& config) {
+  if (!command_.ephemeral) return std::unique_ptr<ControlPort>();
+  return ControlPort::open(std::move(brokers), faults_.get(), environment(config));
 }
 
 node::MonitoringOptions ProcessRun::inspector_options(node::ClusterControl* cluster) {

@@ -18,6 +18,7 @@
 #include "io/file_system.h"
 #include "node/monitoring_options.h"
 #include "server/command_line.h"
+#include "server/control/control_port.h"
 #include "server/lifecycle/parent_watch.h"
 #include "server/lifecycle/temporary_directory.h"
 #include "server/lifecycle/token_file.h"
@@ -43,6 +44,9 @@ class ProcessRun {
   Result<BrokerSettings> load_settings();
   storage::LogEnvironment environment(const broker::Config& config);
   broker::Broker::StartOptions start_options() const;
+  // Serves the control API of these brokers. Returns null unless the process is ephemeral.
+  Result<std::unique_ptr<ControlPort>> open_control_port(std::unique_ptr<ControlledBrokers> brokers,
+                                                         const broker::Config& config);
   // Valid after load_settings().
   const decoding::DecodingSettings& schema_settings() const { return schema_settings_; }
   // `cluster` is null for a broker that has the process to itself.
@@ -68,7 +72,8 @@ class ProcessRun {
   Clock& clock_;
   const MonotonicNs began_;
   Logger& logger_;
-  const std::unique_ptr<ParentWatch> parent_;  // null unless ephemeral
+  const std::unique_ptr<ParentWatch> parent_;         // null unless ephemeral
+  const std::shared_ptr<broker::FaultRules> faults_;  // null without --faults
   const Variables variables_ = own_variables();
   SystemRandom random_;
   io::PosixFileSystem disk_;

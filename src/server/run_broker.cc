@@ -67,8 +67,10 @@ class BrokerRun {
     warn_about_replication_factors(node_->broker());
 
     const std::string token_file = node_->http() == nullptr ? "" : process_.publish_generated_token(node_->config());
-    process_.serve_until_stop_request(process_.prints_json() ? json_ready_line(*node_, token_file)
+    auto control = TRY(process_.open_control_port(ControlledBrokers::of_broker(node_->broker()), node_->config()));
+    process_.serve_until_stop_request(process_.prints_json() ? json_ready_line(*node_, control.get(), token_file)
                                                              : ready_line(process_.elapsed(), *node_, token_file));
+    control.reset();
     TRY(node_->stop());
     logger_.info("stopped");
     return 0;

@@ -34,7 +34,8 @@ def test_an_ephemeral_broker_serves_its_topics_and_leaves_nothing(tmp_path, temp
     flags = ["--ephemeral", "--topic", "orders:3", "--topic", "plain"]
     with BrokerProcess(tmp_path, *flags, env={"TMPDIR": str(temporary)}) as broker:
         ready = broker.ready
-        assert list(ready) == ["bootstrap_servers", "inspector_url", "cluster_id", "data_dir", "pid", "version"]
+        identity = ["bootstrap_servers", "inspector_url", "cluster_id", "data_dir", "pid", "version"]
+        assert list(ready) == [*identity, "control_url", "control_token"]
         assert ready["pid"] == broker.process.pid
         assert Path(ready["data_dir"]).parent == temporary.resolve()
         assert sorted(path.name for path in Path(ready["data_dir"]).glob("[op]*-?")) == [

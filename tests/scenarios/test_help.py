@@ -4,6 +4,7 @@ import re
 import subprocess
 
 FLAGS = ["--data-dir", "--port", "--topic", "--ephemeral", "--log-format", "--override", "--remote-storage"]
+FLAGS += ["--faults", "--from", "--broker-override"]
 
 
 def listed_commands(cordwood):

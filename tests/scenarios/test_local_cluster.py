@@ -1,6 +1,7 @@
 """`cordwood --brokers N` and cordwood.Cluster: several brokers and their controller in one process."""
 
 import contextlib
+import json
 import re
 import shutil
 import socket
@@ -11,7 +12,7 @@ import harness
 import pytest
 import wire
 from broker_process import BrokerProcess
-from confluent_kafka import Consumer, Producer
+from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 sys.path.insert(0, str(Path(harness.ROOT) / "python"))
@@ -269,3 +270,62 @@ def test_feature_updates_and_unregistration_pass_through_a_broker(start_cluster,
     assert "Broker ID 2 is not currently registered" in again.stderr
     cluster.start_broker(2)
     assert registered() == ["1", "2"]
+
+
+def racks_of(cordwood, servers):
+    listed = cordwood("cluster", "list-endpoints", "--bootstrap-server", servers).stdout
+    return {int(number): rack for number, rack in re.findall(r"^(\d+) +\S+ +\d+ +(\S+)", listed, re.MULTILINE)}
+
+
+def test_a_brokers_own_settings_win_and_apply_to_each_start(tmp_path, cordwood):
+    common = [*THREE_BROKERS, "--override", "broker.rack=common"]
+    for own, racks in (
+        (["1:broker.rack=a", "3:broker.rack=c"], {1: "a", 2: "common", 3: "c"}),
+        (["2:broker.rack=b"], {1: "common", 2: "b", 3: "common"}),
+    ):
+        with BrokerProcess(tmp_path, *common, *(f"--broker-override={each}" for each in own)) as cluster:
+            assert racks_of(cordwood, cluster.ready["bootstrap_servers"]) == racks
+            cluster.stop()
+
+
+def test_a_misspelled_setting_of_one_broker_stops_the_start(tmp_path, cordwood):
+    done = cordwood(*THREE_BROKERS, "--broker-override", "2:broker.rak=a", check=False)
+    assert done.returncode == 1
+    assert "unknown key 'broker.rak' in --broker-override 2; did you mean 'broker.rack'?" in done.stderr
+    assert not (tmp_path / "cordwood-cluster").exists()
+
+
+@pytest.mark.parametrize("racks", [["a", "a", "b", "b"], ["a", "a", None, None]], ids=["all", "some"])
+def test_replicas_are_placed_in_different_racks(racks, start_cluster):
+    """As in Kafka's StripedReplicaPlacer, the brokers without a rack form one rack."""
+    own = {number: {"broker.rack": rack} for number, rack in enumerate(racks, 1) if rack}
+    settings = {"default.replication.factor": 2, "cordwood.inspector.listener": ""}
+    cluster = start_cluster({"orders": 12}, brokers=4, settings=settings, broker_settings=own)
+    cluster.kill_broker(1)
+    cluster.start_broker(1)
+    with wire.Connection(cluster.port) as connection:
+        metadata = connection.call("Metadata", 1, topics=[{"name": "orders"}])
+    assert {broker["node_id"]: broker["rack"] for broker in metadata["brokers"]} == dict(enumerate(racks, 1))
+    partitions = wire.only(metadata, "topics")["partitions"]
+    assert [{racks[number - 1] for number in each["replica_nodes"]} for each in partitions] == [set(racks)] * 12
+
+
+def test_a_consumer_fetches_from_the_follower_in_its_rack(start_cluster, wait_until):
+    selector = {"replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}
+    own = {number: {"broker.rack": f"rack-{number}"} for number in (1, 2, 3)}
+    cluster = start_cluster({"orders": 1}, settings=selector, broker_settings=own)
+    follower = partition_of(cluster, 1).leader % 3 + 1
+    produce(cluster, ["x" * 100_000])
+
+    received = {}
+
+    def note_bytes(text):
+        received.update({broker["nodeid"]: broker["rxbytes"] for broker in json.loads(text)["brokers"].values()})
+
+    settings = {"client.rack": f"rack-{follower}", "stats_cb": note_bytes, "statistics.interval.ms": 20, "log_level": 0}
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap_servers, "group.id": "readers", **settings})
+    with contextlib.closing(consumer):
+        consumer.assign([TopicPartition("orders", 0, 0)])
+        assert len(consumer.poll(120).value()) == 100_000
+        wait_until(lambda: consumer.poll(0) is None and max(received.values(), default=0) >= 100_000, "statistics")
+    assert [number for number, count in received.items() if count >= 100_000] == [follower]

@@ -7,7 +7,6 @@
 #include "broker/preflight/directory_names.h"
 #include "node/cluster/local_cluster.h"
 #include "server/cluster/cluster_inspectors.h"
-#include "server/cluster/control_service.h"
 #include "server/cluster/topic_barrier.h"
 #include "server/lifecycle/ready_line.h"
 #include "server/lifecycle/start_errors.h"
@@ -15,11 +14,13 @@
 namespace cordwood::server {
 namespace {
 
-Result<std::unique_ptr<node::LocalCluster>> bind_cluster(ProcessRun& process, const broker::Config& config,
+Result<std::unique_ptr<node::LocalCluster>> bind_cluster(ProcessRun& process, const BrokerSettings& settings,
                                                          ClusterInspectors& inspectors) {
+  const broker::Config& config = settings.config;
   node::LocalCluster::Options options{.brokers = process.command().brokers.value_or(1),
                                       .start = process.start_options(),
-                                      .inspector_url = [&inspectors](NodeId id) { return inspectors.url_of(id); }};
+                                      .inspector_url = [&inspectors](NodeId id) { return inspectors.url_of(id); },
+                                      .own_configs = settings.own_configs};
   const auto barrier =
       std::make_shared<TopicBarrier>(options.brokers, process.command().topics, options.start.stop_requested);
   options.hooks.before_start = [&inspectors, barrier](node::Node& node) {
@@ -41,14 +42,14 @@ Result<int> serve_cluster(ProcessRun& process, const broker::Config& config, nod
     if (const std::optional<int> code = process.exit_code_if_interrupted(started.error())) return *code;
     return explain_directory_error(started.error());
   }
-  std::unique_ptr<node::HttpEndpoint> control;
-  if (process.command().ephemeral) control = TRY(serve_cluster_control(cluster, process.environment(config)));
+  const auto control = TRY(process.open_control_port(ControlledBrokers::of_cluster(cluster), config));
 
   const std::string& directory = config.log_dirs.front();
   const std::string token_file = process.publish_generated_token(config);
   process.serve_until_stop_request(process.prints_json()
                                        ? json_ready_line(cluster, directory, control.get(), token_file)
                                        : ready_line(process.elapsed(), cluster, directory, token_file));
+  if (control) control->cancel_storage_tasks();
   // Before `control` is destroyed, because its requests may wait for a broker that is starting.
   TRY(cluster.stop());
   process.logger().info("stopped");
@@ -64,7 +65,7 @@ Result<int> run_cluster(ProcessRun& process, const BrokerSettings& settings) {
   TRY(check_data_directories(config));
   ClusterInspectors inspectors(process, settings);
   TRY(inspectors.open_ports(process.command().brokers.value_or(1)));
-  const std::unique_ptr<node::LocalCluster> cluster = TRY(bind_cluster(process, config, inspectors));
+  const std::unique_ptr<node::LocalCluster> cluster = TRY(bind_cluster(process, settings, inspectors));
   inspectors.set_cluster(*cluster);
   Result<int> code = serve_cluster(process, config, *cluster);
   // The pages of stopped brokers read the cluster, and its threads open such pages, so both end before it is destroyed.

@@ -39,6 +39,12 @@ std::string common_json_members(const std::string& servers, const std::string& i
       token_file.empty() ? "" : R"(,"inspector_token_file":)" + as_json_string(token_file));
 }
 
+std::string control_json_members(const ControlPort* control) {
+  return fmt::format(R"(,"control_url":{},"control_token":{})",
+                     json_string_or_null(control == nullptr ? "" : control->endpoint().url()),
+                     json_string_or_null(control == nullptr ? "" : control->endpoint().rules().token));
+}
+
 std::string inspector_clause(const std::string& url, const std::string& token_file) {
   return fmt::format("; inspector at {}{}", url, token_file.empty() ? "" : " (its token is in " + token_file + ")");
 }
@@ -69,12 +75,14 @@ std::string ready_line(DurationNs took, node::Node& node, const std::string& tok
   return escape_for_log(line) + "\n";
 }
 
-std::string json_ready_line(node::Node& node, const std::string& token_file) {
+std::string json_ready_line(node::Node& node, const ControlPort* control, const std::string& token_file) {
   const broker::ListenerAddress& listener = node.config().listeners.front();
-  return fmt::format("{{{}}}\n", common_json_members(net::to_text(local_host_of(listener), listener.port),
-                                                     node.http() == nullptr ? "" : inspector_url(*node.http()),
-                                                     node.broker().metadata_source().cluster_id(),
-                                                     node.config().log_dirs.front(), token_file));
+  return fmt::format(
+      "{{{}{}}}\n",
+      common_json_members(net::to_text(local_host_of(listener), listener.port),
+                          node.http() == nullptr ? "" : inspector_url(*node.http()),
+                          node.broker().metadata_source().cluster_id(), node.config().log_dirs.front(), token_file),
+      control == nullptr ? "" : control_json_members(control));
 }
 
 std::string ready_line(DurationNs took, const node::LocalCluster& cluster, const std::string& data_dir,
@@ -88,8 +96,8 @@ std::string ready_line(DurationNs took, const node::LocalCluster& cluster, const
   return escape_for_log(line) + "\n";
 }
 
-std::string json_ready_line(const node::LocalCluster& cluster, const std::string& data_dir,
-                            const node::HttpEndpoint* control, const std::string& token_file) {
+std::string json_ready_line(const node::LocalCluster& cluster, const std::string& data_dir, const ControlPort* control,
+                            const std::string& token_file) {
   const std::vector<node::LocalBroker> brokers = cluster.brokers();
   std::vector<std::string> entries;
   entries.reserve(brokers.size());
@@ -97,12 +105,11 @@ std::string json_ready_line(const node::LocalCluster& cluster, const std::string
     entries.push_back(fmt::format(R"({{"id":{},"address":{},"inspector_url":{}}})", broker.id.value,
                                   as_json_string(broker.address), json_string_or_null(broker.inspector_url)));
   }
-  return fmt::format(R"({{{},"brokers":[{}],"control_url":{},"control_token":{}}})"
+  return fmt::format(R"({{{},"brokers":[{}]{}}})"
                      "\n",
                      common_json_members(cluster.bootstrap_servers(), brokers.front().inspector_url,
                                          cluster.cluster_id(), data_dir, token_file),
-                     fmt::join(entries, ","), json_string_or_null(control == nullptr ? "" : control->url()),
-                     json_string_or_null(control == nullptr ? "" : control->rules().token));
+                     fmt::join(entries, ","), control_json_members(control));
 }
 
 }  // namespace cordwood::server

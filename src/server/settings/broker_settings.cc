@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <initializer_list>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "base/text/strings.h"
@@ -70,6 +71,15 @@ Result<SettingList> read_environment(const SettingSources& sources, Logger& logg
   return settings;
 }
 
+// The keys of one group set the same thing.
+std::vector<std::vector<std::string_view>> synonym_groups() {
+  return {{"log.dirs", "log.dir"},
+          {"node.id", "broker.id"},
+          {"log.retention.ms", "log.retention.minutes", "log.retention.hours"},
+          {"log.roll.ms", "log.roll.hours"},
+          {"log.roll.jitter.ms", "log.roll.jitter.hours"}};
+}
+
 // An override also replaces the variables that give the same thing under another key, which might otherwise win.
 void drop_overridden_variables(const RunBroker& command, const Variables& variables, SettingList& settings,
                                Logger& logger) {
@@ -86,13 +96,7 @@ void drop_overridden_variables(const RunBroker& command, const Variables& variab
     }
     drop(key);
   };
-  const std::vector<std::vector<std::string_view>> synonyms = {
-      {"log.dirs", "log.dir"},
-      {"node.id", "broker.id"},
-      {"log.retention.ms", "log.retention.minutes", "log.retention.hours"},
-      {"log.roll.ms", "log.roll.hours"},
-      {"log.roll.jitter.ms", "log.roll.jitter.hours"}};
-  for (const auto& keys : synonyms) {
+  for (const auto& keys : synonym_groups()) {
     const auto winner = std::ranges::find_if(keys, is_overridden);
     if (winner == keys.end()) continue;
     for (const std::string_view key : keys) drop_synonym(key, *winner);
@@ -246,6 +250,65 @@ Result<void> complete_settings(const RunBroker& command, const SettingSources& s
   return {};
 }
 
+// They also replace the common settings that give the same thing under another key, which might otherwise win.
+void add_broker_overrides(const RunBroker& command, NodeId id, SettingList& settings) {
+  const std::string origin = fmt::format("{} {}", kBrokerOverrideOrigin, id);
+  for (const BrokerOverride& own : command.broker_overrides) {
+    if (own.broker != id.value) continue;
+    for (const auto& keys : synonym_groups()) {
+      if (std::ranges::count(keys, own.key) == 0) continue;
+      std::erase_if(settings, [&](const Setting& each) {
+        return each.origin != origin && std::ranges::count(keys, each.key) > 0;
+      });
+    }
+    settings.push_back({own.key, own.value, origin});
+  }
+}
+
+// Passes each line on only once, because the settings are read again for every broker that has its own.
+class OnceLogger final : public Logger {
+ public:
+  explicit OnceLogger(Logger& target) : target_(target) { set_minimum(target.minimum()); }
+  void write(Severity severity, std::string_view line) override {
+    if (written_.emplace(line).second) target_.write(severity, line);
+  }
+
+ private:
+  Logger& target_;
+  std::set<std::string> written_;
+};
+
+// Without `id`, it returns the common settings.
+Result<BrokerSettings> load_settings_of(std::optional<NodeId> id, const RunBroker& command,
+                                        const SettingSources& sources,
+                                        const std::optional<io::Path>& temporary_directory, Logger& logger) {
+  const bool reads_environment = command.properties_file.empty();
+  const bool has_container_defaults = uses_container_defaults(command, sources.variables);
+  SettingList settings = TRY(read_user_settings(command, sources, logger));
+  const bool has_no_settings =
+      reads_environment && command.overrides.empty() && std::ranges::none_of(settings, has_effect);
+  const bool chooses_inspector = find_setting(settings, "cordwood.inspector.listener") != nullptr;
+
+  if (id) add_broker_overrides(command, *id, settings);
+  TRY(complete_settings(command, sources, settings, logger));
+  warn_about_shell_syntax(settings, logger);
+  if (reads_environment) TRY(add_secret_files(sources.files, sources.variables, settings));
+  if (temporary_directory) settings.push_back({"log.dirs", *temporary_directory, "--ephemeral"});
+
+  BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),
+                        has_container_defaults && !chooses_inspector};
+  result.config.java_options = find_variable(sources.variables, kJavaOptionsVariable).value_or("");
+  const auto variable = [&](std::string_view name) { return find_variable(sources.variables, name); };
+  result.config.java_variables = security::find_java_variables(security::JavaProgram::broker, variable);
+  broker::configs::read_store_variables(result.config, variable);
+  if (!id) TRY(check_unread_settings(command, sources, result.config));
+  // The everyday flags keep the broker on loopback, so the inspector behaves as it does without them.
+  if (has_no_settings && !has_container_defaults) result.config.inspector_actions = true;
+  if (reads_environment) TRY(choose_cluster_id(sources, settings, result.config, logger));
+  if (reads_environment) warn_if_default_directory_is_hidden(sources.files, settings, result.config, logger);
+  return result;
+}
+
 }  // namespace
 
 bool is_in_container(const Variables& variables) {
@@ -270,30 +333,15 @@ Result<std::vector<Setting>> read_user_settings(const RunBroker& command, const 
 
 Result<BrokerSettings> load_broker_settings(const RunBroker& command, const SettingSources& sources,
                                             const std::optional<io::Path>& temporary_directory, Logger& logger) {
-  const bool reads_environment = command.properties_file.empty();
-  const bool has_container_defaults = uses_container_defaults(command, sources.variables);
-  SettingList settings = TRY(read_user_settings(command, sources, logger));
-  const bool has_no_settings =
-      reads_environment && command.overrides.empty() && std::ranges::none_of(settings, has_effect);
-  const bool chooses_inspector = find_setting(settings, "cordwood.inspector.listener") != nullptr;
-
-  TRY(complete_settings(command, sources, settings, logger));
-  warn_about_shell_syntax(settings, logger);
-  if (reads_environment) TRY(add_secret_files(sources.files, sources.variables, settings));
-  if (temporary_directory) settings.push_back({"log.dirs", *temporary_directory, "--ephemeral"});
-
-  BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),
-                        has_container_defaults && !chooses_inspector};
-  result.config.java_options = find_variable(sources.variables, kJavaOptionsVariable).value_or("");
-  const auto variable = [&](std::string_view name) { return find_variable(sources.variables, name); };
-  result.config.java_variables = security::find_java_variables(security::JavaProgram::broker, variable);
-  broker::configs::read_store_variables(result.config, variable);
-  TRY(check_unread_settings(command, sources, result.config));
-  // The everyday flags keep the broker on loopback, so the inspector behaves as it does without them.
-  if (has_no_settings && !has_container_defaults) result.config.inspector_actions = true;
-  if (reads_environment) TRY(choose_cluster_id(sources, settings, result.config, logger));
-  if (reads_environment) warn_if_default_directory_is_hidden(sources.files, settings, result.config, logger);
-  return result;
+  OnceLogger once(logger);
+  BrokerSettings settings = TRY(load_settings_of(std::nullopt, command, sources, temporary_directory, once));
+  for (const BrokerOverride& own : command.broker_overrides) {
+    const NodeId id{own.broker};
+    if (settings.own_configs.contains(id)) continue;
+    BrokerSettings loaded = TRY(load_settings_of(id, command, sources, temporary_directory, once));
+    settings.own_configs.emplace(id, std::move(loaded.config));
+  }
+  return settings;
 }
 
 Result<broker::ListenerAddress> first_client_listener(const RunBroker& command, const SettingSources& sources) {

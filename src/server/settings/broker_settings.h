@@ -4,11 +4,13 @@
 //   2. the properties file; without one, the file mounted into the container, then KAFKA_* and CLUSTER_ID
 //   3. --ephemeral
 //   4. --override, --data-dir, --port and --remote-storage
+//   5. --broker-override, for its broker only
 //
 // As with Kafka, the -D options in KAFKA_OPTS count with or without a properties file. So do the AWS_* variables.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,6 +35,8 @@ struct BrokerSettings {
   broker::Config config;
   // The user did not choose the inspector's address, so the broker starts without the inspector if it is in use.
   bool inspector_is_optional = false;
+  // The complete settings of each broker that --broker-override names.
+  std::map<NodeId, broker::Config> own_configs = {};
 };
 
 bool is_in_container(const Variables& variables);

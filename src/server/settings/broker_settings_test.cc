@@ -54,6 +54,29 @@ TEST_F(LoadBrokerSettings, RemoteStorageTakesTheAwsVariablesEvenWithAFile) {
   EXPECT_THAT(load({}, {.remote_storage = "gs://bucket"}).error().what, HasSubstr("--remote-storage"));
 }
 
+TEST_F(LoadBrokerSettings, OneBrokersSettingsWinOverTheCommonOnes) {
+  const RunBroker command{
+      .overrides = {{"broker.rack", "all"}, {"log.retention.ms", "5"}, {"no.such.thing", "1"}},
+      .brokers = 3,
+      .broker_overrides = {
+          {2, "broker.rack", "a"}, {2, "broker.rack", "${env:RACK}"}, {3, "log.retention.hours", "1"}}};
+  const BrokerSettings loaded = load({{"RACK", "b"}}, command).value();
+  EXPECT_EQ(loaded.config.rack, "all");
+  EXPECT_FALSE(loaded.own_configs.contains(NodeId{1}));
+  EXPECT_EQ(loaded.own_configs.at(NodeId{2}).rack, "b");
+  EXPECT_EQ(loaded.own_configs.at(NodeId{2}).given.at("log.retention.ms"), "5");
+  EXPECT_EQ(loaded.own_configs.at(NodeId{3}).rack, "all");
+  EXPECT_FALSE(loaded.own_configs.at(NodeId{3}).given.contains("log.retention.ms"));
+  EXPECT_THAT(logger_.lines(), ElementsAre(HasSubstr("no.such.thing")));
+}
+
+TEST_F(LoadBrokerSettings, OneBrokersSettingsAreValidated) {
+  EXPECT_THAT(load({}, {.brokers = 2, .broker_overrides = {{2, "broker.rak", "a"}}}).error().what,
+              HasSubstr("unknown key 'broker.rak' in --broker-override 2; did you mean 'broker.rack'?"));
+  EXPECT_THAT(load({}, {.brokers = 2, .broker_overrides = {{1, "message.max.bytes", "x"}}}).error().what,
+              HasSubstr("change it in --broker-override 1"));
+}
+
 TEST_F(LoadBrokerSettings, UnrelatedVariablesKeepTheDefaults) {
   const broker::Config loaded =
       config({{"KAFKA_PORT", "tcp://x:1"}, {"KAFKA_LOGS_DIRS", "/x"}, {"KAFKA_COMPRESSION_TYPE", "none"}});

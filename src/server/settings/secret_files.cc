@@ -95,7 +95,7 @@ Result<void> add_secret_files(io::FileSystem& files, const Variables& variables,
     const std::optional<io::Path> path = secret_path(variables, variable.name);
     if (!path || (variable.is_for_trust_store() && !uses_trust_store)) continue;
     if (const broker::Setting* present = find_setting(settings, variable.key)) {
-      if (present->origin == kOverrideOrigin) continue;
+      if (present->origin == kOverrideOrigin || present->origin.starts_with(kBrokerOverrideOrigin)) continue;
       const bool setting_wins =
           script_runs ? variable.is_for_trust_store() && !script_trusts : present->origin.starts_with("KAFKA_");
       if (setting_wins && !present->value.empty()) continue;

@@ -15,6 +15,7 @@ using SettingList = std::vector<broker::Setting>;
 
 inline constexpr ByteCount kMaxPropertiesFileSize{16 * MiB};
 inline constexpr std::string_view kOverrideOrigin = "--override";
+inline constexpr std::string_view kBrokerOverrideOrigin = "--broker-override";  // followed by the broker's id
 
 // Returns the setting in force, or null. Adding a setting invalidates the pointer.
 inline broker::Setting* find_setting(SettingList& settings, std::string_view key) {

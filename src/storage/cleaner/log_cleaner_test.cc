@@ -428,6 +428,43 @@ TEST(LogCleaner, CleanNowRejectsAPausedLog) {
   EXPECT_TRUE(c.cleaner().clean_now(kA).value().has_value());
 }
 
+bool never() { return false; }
+
+TEST(LogCleaner, CleanFullyRemovesATombstoneOnlyOnceItHasExpired) {
+  Cleaning c;
+  c.config.delete_retention_ms = DurationMs{5};
+  const auto log = c.log(kA, 1);
+  append_keyed(*log, {{{"gone", "1"}, {"kept", "1"}, {"gone", std::nullopt}}, {}});
+  for (int call = 0; call < 2; ++call) {
+    c.cleaner().clean_fully(kA, never).value();
+    EXPECT_EQ(records_of(*log).size(), 2u);
+  }
+  c.world.clock.advance(DurationMs{5});
+  c.cleaner().clean_fully(kA, never).value();
+  EXPECT_EQ(records_of(*log).size(), 1u);
+}
+
+TEST(LogCleaner, CleanFullyMakesAsManyPassesAsASmallMapNeeds) {
+  Cleaning c({.dedupe_buffer_size = ByteCount{240}});
+  const auto log = c.log(kA, 1);
+  for (int i = 0; i < 60; ++i) append_keyed(*log, {{{std::to_string(i % 30), "v"}}, {}});
+  c.cleaner().clean_fully(kA, never).value();
+  EXPECT_EQ(records_of(*log).size(), 30u);
+  EXPECT_GT(c.cleaner().status(kA)->last_run->from, Offset{0});
+}
+
+TEST(LogCleaner, CleanFullyLeavesTheLogAloneIfItIsPausedOrCancelled) {
+  Cleaning c;
+  const auto log = c.log(kA);
+  const std::size_t records = records_of(*log).size();
+  c.cleaner().abort_and_pause(kA);
+  EXPECT_EQ(c.cleaner().clean_fully(kA, never).error().code, Errc::locked);
+  c.cleaner().resume(kA);
+  EXPECT_EQ(c.cleaner().clean_fully(kA, [] { return true; }).error().code, Errc::closed);
+  EXPECT_EQ(records_of(*log).size(), records);
+  EXPECT_TRUE(c.cleaner().clean_once());
+}
+
 TEST(LogCleaner, ANewLogInheritsNoLine) {
   Cleaning c;
   c.restart_with_checkpoint("0\n1\na 0 5\n");
