@@ -13,6 +13,7 @@
 #include <cerrno>
 
 #include "io/mapping_guard.h"
+#include "io/sharing/file_sharing.h"
 
 namespace cordwood::io {
 
@@ -148,7 +149,15 @@ Result<void> PosixFile::prefetch(FilePosition position, ByteCount size) const {
   return {};
 }
 
+Result<void> PosixFile::prepare_change(ByteCount keep) {
+  if (!is_linked_) return {};
+  TRY(unshare_file(*this, keep));
+  is_linked_ = false;
+  return {};
+}
+
 Result<void> PosixFile::write_at(FilePosition position, BytesView bytes) {
+  TRY(prepare_change());
   const FilePosition start = position;
   while (!bytes.empty()) {
     const ssize_t written = retried([&] { return ::pwrite(fd_.get(), bytes.data(), bytes.size(), position.value); });
@@ -161,6 +170,7 @@ Result<void> PosixFile::write_at(FilePosition position, BytesView bytes) {
 }
 
 Result<void> PosixFile::write_at(FilePosition position, std::span<const BytesView> pieces) {
+  TRY(prepare_change());
   iovec vectors[64];
   static_assert(std::size(vectors) <= IOV_MAX);
   off_t at = position.value;
@@ -212,6 +222,8 @@ Result<ByteCount> PosixFile::size() const {
 }
 
 Result<void> PosixFile::truncate(ByteCount size) {
+  if (is_linked_ && size == TRY(this->size())) return {};
+  TRY(prepare_change(size));
   cache_.forget_fresh_writes();
   if (retried([&] { return ::ftruncate(fd_.get(), size.value); }) != 0) return call_failed("ftruncate", path_);
   return {};
@@ -219,6 +231,7 @@ Result<void> PosixFile::truncate(ByteCount size) {
 
 Result<void> PosixFile::reserve(ByteCount size) {
   if (size.value <= 0) return {};
+  TRY(prepare_change());
   if (retried([&] { return ::fallocate(fd_.get(), FALLOC_FL_KEEP_SIZE, 0, size.value); }) == 0) return {};
   if (errno == EOPNOTSUPP || errno == ENOSYS) return {};
   return call_failed("fallocate", path_);
@@ -227,13 +240,13 @@ Result<void> PosixFile::reserve(ByteCount size) {
 void PosixFile::expect_writes(FilePosition from, FilePosition to) {
   // A hint must not be what fills a disk.
   constexpr ByteCount kPlentyOfRoom{4 * GiB};
-  if (room_on_ext4(fd_.get()).value_or(ByteCount{0}) < kPlentyOfRoom) return;
+  if (is_linked_ || room_on_ext4(fd_.get()).value_or(ByteCount{0}) < kPlentyOfRoom) return;
   ::fallocate(fd_.get(), FALLOC_FL_KEEP_SIZE, from.value, (to - from).value);
 }
 
 void PosixFile::expect_no_writes() {
   struct stat status;
-  if (!room_on_ext4(fd_.get()) || ::fstat(fd_.get(), &status) != 0) return;
+  if (is_linked_ || !room_on_ext4(fd_.get()) || ::fstat(fd_.get(), &status) != 0) return;
   // The last block and the tree of extents make a file take a little more than its length.
   const auto usual_surplus = std::clamp<std::int64_t>(status.st_size / 64, 8 * KiB, 64 * KiB);
   // Under another name somebody else may be appending.
@@ -268,6 +281,7 @@ Result<std::unique_ptr<MappedFile>> PosixFile::map(ByteCount size) {
     return Error{Errc::invalid,
                  fmt::format("map {}: {} bytes were requested, but the file has {}", path_, size, length)};
   }
+  TRY(prepare_change());
   auto bytes = static_cast<std::size_t>(size.value);
   void* start = nullptr;
   if (bytes > 0) {

@@ -15,6 +15,7 @@
 #include "io/file_system.h"
 #include "io/open_file_errors.h"
 #include "io/posix_file.h"
+#include "io/sharing/file_sharing.h"
 #include "io/stream_file.h"
 
 namespace cordwood::io {
@@ -115,9 +116,18 @@ Result<void> sync_through_open_descriptor(const Path& directory, const Error& ca
   return cannot_open;
 }
 
+// The other link belongs to a backup, to a private copy or to its original, none of which may change.
+Result<std::shared_ptr<File>> open_linked(const Path& path, OpenMode mode) {
+  const auto file = std::make_shared<PosixFile>(TRY(open_fd(path, O_RDWR)), path);
+  file->unshare_before_change();
+  if (mode == OpenMode::truncate) TRY(file->truncate(ByteCount{0}));
+  return std::shared_ptr<File>(file);
+}
+
 }  // namespace
 
 Result<std::shared_ptr<File>> PosixFileSystem::open(const Path& path, OpenMode mode) {
+  if (mode != OpenMode::read && mode != OpenMode::create_new && has_other_links(path)) return open_linked(path, mode);
   UniqueFd fd = TRY(open_for(owner_, path, flags_of(mode)));
   if (mode == OpenMode::read) {
     // A directory can be opened for reading, but none of a File's functions works on it.
@@ -223,6 +233,10 @@ Result<void> PosixFileSystem::sync_directory(const Path& directory) {
 }
 
 Result<void> PosixFileSystem::set_modified(const Path& file, TimestampMs modified) {
+  if (has_other_links(file)) {
+    const std::shared_ptr<File> linked = TRY(open(file, OpenMode::read));
+    TRY(unshare_file(*linked));
+  }
   // Rounded down, so that times before 1970 have a nanosecond part that is not negative either.
   const std::int64_t ms = ((modified.value % 1000) + 1000) % 1000;
   timespec times[2] = {{0, UTIME_OMIT}, {(modified.value - ms) / 1000, ms * 1'000'000}};
