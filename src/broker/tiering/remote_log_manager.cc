@@ -113,6 +113,14 @@ struct RemoteLogManager::Parts {
     catalog_log.on_image(*env.image());
   }
 
+  // `done` may be empty. It runs when the last copy of the ticket is released.
+  PeriodicTask::Ticket make_ticket(const std::function<void()>& done) {
+    return PeriodicTask::Ticket(this, control.callback<const void*>([this, done](const void*) {
+      metrics.set_gauges(tasks.statuses());
+      if (done) done();
+    }));
+  }
+
   void update_gauges() {
     metrics.set_gauges(tasks.statuses());
     control.after(std::min(kMaxGaugeAge, env.config.remote_log.manager_task_interval_ms), [this] { update_gauges(); });
@@ -211,12 +219,16 @@ std::vector<TieringStatus> RemoteLogManager::statuses() const {
 
 void RemoteLogManager::run_now(std::function<void()> done) {
   parts_->control.post([this, done = std::move(done)] {
-    const PeriodicTask::Ticket ticket(this, parts_->control.callback<const void*>([this, done](const void*) {
-      parts_->metrics.set_gauges(statuses());
-      if (done) done();
-    }));
+    const PeriodicTask::Ticket ticket = parts_->make_ticket(done);
     parts_->tasks.run_now(ticket);
     parts_->sweeper->run_all_now(ticket);
+  });
+}
+
+void RemoteLogManager::run_partitions_now(std::vector<TopicPartition> partitions, std::function<void()> done) {
+  parts_->control.post([this, partitions = std::move(partitions), done = std::move(done)] {
+    const PeriodicTask::Ticket ticket = parts_->make_ticket(done);
+    for (const TopicPartition& name : partitions) parts_->tasks.run_partition_now(name, ticket);
   });
 }
 

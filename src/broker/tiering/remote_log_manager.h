@@ -86,6 +86,8 @@ class RemoteLogManager {
   // on any thread, once the catalogs have loaded and each task has run out of work or has failed. It does not run if
   // the broker stops first.
   void run_now(std::function<void()> done = nullptr);
+  // The same for the tasks of these partitions alone.
+  void run_partitions_now(std::vector<TopicPartition> partitions, std::function<void()> done);
 
  private:
   struct Parts;

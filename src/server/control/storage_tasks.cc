@@ -211,7 +211,7 @@ Result<void> StorageTasks::run_tiering_tasks(const std::string& topic, const Par
     brokers_.use_if_running(id, [&](broker::Broker& broker) {
       if (broker.remote_logs() == nullptr) return;
       ++*running;
-      broker.remote_logs()->run_now([running] { --*running; });
+      broker.remote_logs()->run_partitions_now(partitions, [running] { --*running; });
     });
   }
   TRY(wait_for(topic, [&]() -> std::optional<std::string> {

@@ -80,7 +80,9 @@ struct LogManager::Impl {
       if (!registry.is_shutting_down()) directories->mark_offline(directory, why);
     };
     owner.apply_retention = [this](const LogCleaner::ManagedLog& log) {
-      maintenance.apply_retention(*log.log, log.directory);
+      // The largest interval switches the periodic check off, also for the logs that are left to the cleaner.
+      if (options.retention_check_interval != DurationMs{INT64_MAX})
+        maintenance.apply_retention(*log.log, log.directory);
     };
     return owner;
   }

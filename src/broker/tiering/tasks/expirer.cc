@@ -43,7 +43,10 @@ Expirer::Expirer(const TaskContext& context, std::shared_ptr<TieredReplica> repl
 
 void Expirer::run() {
   if (is_cancelled() || context().catalog_log.needs_rewrite(replica_->id())) return finish();
-  context().control.offload(context().disk, replica_->lane(), keep_alive([this] { return select(); }),
+  // If the periodic check of retention is off, only a round that somebody waits for deletes by age or size.
+  const bool is_check_off = context().env.config.log_retention_check_interval_ms == DurationMs{INT64_MAX};
+  const Limits limits = is_check_off && round_tickets().empty() ? Limits::ignore : Limits::apply;
+  context().control.offload(context().disk, replica_->lane(), keep_alive([this, limits] { return select(limits); }),
                             keep_alive([this](Result<Selection> selection) { on_selected(std::move(selection)); }));
 }
 
@@ -77,7 +80,7 @@ void Expirer::begin_discarding(const std::vector<remote_log::RemoteSegment>& seg
                 }));
 }
 
-Result<Expirer::Selection> Expirer::select() {
+Result<Expirer::Selection> Expirer::select(Limits limits) {
   if (replica_->is_discarding_copies()) return Selection{.is_incomplete = true};
   storage::PartitionLog& log = replica_->log();
   // The size of the log depends on the highest remote offset. Without it, copied segments would count twice.
@@ -87,7 +90,8 @@ Result<Expirer::Selection> Expirer::select() {
   if (!may_delete || !replica_->leads() || log.tiering().lacks_remote_epochs()) return Selection{};
   TRY(restore_log_start());
 
-  const remote_log::RetainedLog retained = retained_log_of(log, context().env.clock.now());
+  remote_log::RetainedLog retained = retained_log_of(log, context().env.clock.now());
+  if (limits == Limits::ignore) retained.limits.deletes = false;
   report_lost_records(retained);
   // The log moves its start by itself when tiering is switched off.
   if (retained.is_switched_off && retained.log_start < log.tiering().local_start_offset()) return Selection{};

@@ -5,6 +5,7 @@
 // Thread safety: as PeriodicTask.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <vector>
 
@@ -19,6 +20,8 @@ class Expirer final : public PeriodicTask {
   Expirer(const TaskContext& context, std::shared_ptr<TieredReplica> replica);
 
  private:
+  // Whether a round applies retention.ms and retention.bytes.
+  enum class Limits : std::uint8_t { apply, ignore };
   struct Selection {
     std::vector<remote_log::RemoteSegment> segments;
     bool is_incomplete = false;  // more can be selected soon
@@ -29,7 +32,7 @@ class Expirer final : public PeriodicTask {
   void on_selected(Result<Selection> selection);
   void begin_discarding(const std::vector<remote_log::RemoteSegment>& segments);
   // These run on the replica's lane.
-  Result<Selection> select();
+  Result<Selection> select(Limits limits);
   void report_lost_records(const remote_log::RetainedLog& log);
   Result<void> restore_log_start();
   Result<void> advance_log_start(Offset to) const;

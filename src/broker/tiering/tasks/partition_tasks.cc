@@ -26,6 +26,7 @@ void PartitionTasks::start() {
     const std::shared_ptr<PartitionTasks> self = weak.lock();
     if (!self) return;
     self->has_caught_up_ = true;
+    if (self->early_tickets_.empty()) return self->run_now();
     self->run_now(std::make_shared<std::vector<PeriodicTask::Ticket>>(std::exchange(self->early_tickets_, {})));
   });
 }

@@ -31,7 +31,11 @@ void TaskTable::review(const TopicPartition& name) {
 
 void TaskTable::reconfigure(const TopicPartition& name) {
   review(name);
-  if (const std::shared_ptr<PartitionTasks> tasks = find(name)) tasks->run_now();
+  run_partition_now(name, nullptr);
+}
+
+void TaskTable::run_partition_now(const TopicPartition& name, const PeriodicTask::Ticket& ticket) {
+  if (const std::shared_ptr<PartitionTasks> tasks = find(name)) tasks->run_now(ticket);
 }
 
 void TaskTable::run_now(const PeriodicTask::Ticket& ticket) {

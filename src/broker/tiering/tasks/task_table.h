@@ -24,6 +24,7 @@ class TaskTable {
   // The same, and tasks that stay apply the topic's new settings at once.
   void reconfigure(const TopicPartition& name);
   void run_now(const PeriodicTask::Ticket& ticket);
+  void run_partition_now(const TopicPartition& name, const PeriodicTask::Ticket& ticket);
 
   std::optional<TieringStatus> status(const remote_log::TopicIdPartition& partition) const;
   std::vector<TieringStatus> statuses() const;
