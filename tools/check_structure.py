@@ -63,6 +63,7 @@ KNOW_THE_ROLE = (
     "offline/check/explain.cc",
     "offline/check/start_forecast.cc",
     "offline/check/trial_start.",
+    "server/prepared/prepared_data.cc",
     # They choose the role.
     "broker/broker.",
     "broker/simulation/machine.cc",

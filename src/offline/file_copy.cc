@@ -7,6 +7,7 @@
 
 #include "base/crc32c.h"
 #include "base/parallel.h"
+#include "datadir/data_directory.h"
 #include "datadir/record_walk.h"
 #include "datadir/volume_entries.h"
 
@@ -106,6 +107,32 @@ bool skips_in_copy(cli::Session& session, std::string_view command, const io::Pa
   session.err.print("cordwood {}: skipped a folder that is not a partition and cannot be read: {}\n", command,
                     listed.error().message());
   return true;
+}
+
+std::set<io::Path> segments_to_recover(const DataDirectory& data) {
+  std::set<io::Path> files;
+  for (const PartitionOnDisk& partition : data.partitions) {
+    const LogDirOnDisk& log_dir = data.log_dirs[partition.log_dir];
+    if (log_dir.clean || log_dir.in_use) continue;
+    for (auto segment = partition.segments.rbegin(); segment != partition.segments.rend(); ++segment) {
+      files.insert(partition.log_file(*segment));
+      if (segment->base_offset <= partition.recovery_point.value_or(Offset{0})) break;
+    }
+  }
+  return files;
+}
+
+std::vector<std::string> describe_absent_directories(const DataDirectory& data) {
+  std::vector<std::string> warnings;
+  const auto registered = data.image->brokers.find(data.config.node_id);
+  if (registered == data.image->brokers.end()) return warnings;
+  for (const Uuid& id : registered->second.log_dirs) {
+    const auto is_it = [&](const LogDirOnDisk& log_dir) { return log_dir.meta && log_dir.meta->directory_id == id; };
+    if (std::ranges::any_of(data.log_dirs, is_it)) continue;
+    warnings.push_back(
+        fmt::format("the broker also has a log directory with directory.id={}, which was not given", id.to_string()));
+  }
+  return warnings;
 }
 
 Error undo(io::FileSystem& fs, const std::vector<io::Path>& made, const Error& why) {

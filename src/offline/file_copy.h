@@ -4,6 +4,8 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -14,6 +16,8 @@
 #include "offline/file_modes.h"
 
 namespace cordwood::offline {
+
+struct DataDirectory;
 
 struct CopiedFile {
   ByteCount size;
@@ -54,6 +58,12 @@ std::vector<io::Path> own_paths_in(io::FileSystem& fs, const io::Path& directory
 // folder, so it must not prevent a copy of `log_dir`.
 bool skips_in_copy(cli::Session& session, std::string_view command, const io::Path& log_dir,
                    const io::DirectoryEntry& entry);
+
+// Returns the segments that a start after a crash checks. Kafka cuts a corrupt one in place, and so a link to it too.
+std::set<io::Path> segments_to_recover(const DataDirectory& data);
+
+// Returns a warning for each log directory that the broker has registered and that `data` lacks.
+std::vector<std::string> describe_absent_directories(const DataDirectory& data);
 
 // Removes an incomplete copy, so that it neither fills the disk nor is started on. Returns `why`, extended by the
 // outcome.

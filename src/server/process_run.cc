@@ -13,6 +13,7 @@
 #include "node/cluster/internal_login.h"
 #include "node/http/http_settings.h"
 #include "server/lifecycle/service_notify.h"
+#include "server/prepared/prepared_data.h"
 #include "server/process.h"
 #include "server/settings/container_defaults.h"
 #include "server/settings/kafka_variables.h"
@@ -57,7 +58,15 @@ Result<BrokerSettings> ProcessRun::load_settings() {
     temporary_ = TRY(TemporaryDirectory::create(parent.empty() ? "/tmp" : parent));
     directory = temporary_->path();
   }
-  BrokerSettings settings = TRY(load_broker_settings(command_, {disk_, variables_}, directory, logger_));
+  std::optional<PreparedData> prepared;
+  if (command_.from_dir) {
+    const offline::CopyEnvironment copying{unsynced_disk_, clock_, random_, logger_,
+                                           [this] { return is_stop_requested(); }};
+    prepared.emplace(TRY(PreparedData::copy(command_, *directory, copying)));
+  }
+  const SettingSources sources{.files = disk_, .variables = variables_, .prepared = prepared ? &*prepared : nullptr};
+  BrokerSettings settings = TRY(load_broker_settings(command_, sources, directory, logger_));
+  if (prepared) object_store_ = TRY(prepared->isolate(settings.config));
   if (command_.properties_file.empty()) apply_log_level(variables_, logger_);
   if (settings.config.inspector_listener != "") {
     schema_settings_ = TRY(inspector::read_schema_settings(settings.config, {disk_, clock_, logger_}));
@@ -86,7 +95,7 @@ std::string ProcessRun::publish_generated_token(const broker::Config& config) {
 }
 
 storage::LogEnvironment ProcessRun::environment(const broker::Config& config) {
-  const bool is_disposable = temporary_ && config.metadata_log_dir.empty();
+  const bool is_disposable = temporary_ && (config.metadata_log_dir.empty() || command_.from_dir);
   io::FileSystem* files = is_disposable ? static_cast<io::FileSystem*>(&unsynced_disk_) : &disk_;
   storage::LogEnvironment environment{files, &clock_, &random_, &logger_};
   environment.descriptors =
@@ -98,6 +107,7 @@ broker::Broker::StartOptions ProcessRun::start_options() const {
   broker::Broker::StartOptions options;
   options.loading_grace = kLoadingGrace;
   options.faults = faults_;
+  options.object_store = object_store_;
   options.stop_requested = [this] { return is_stop_requested(); };
   options.max_open_segments = DescriptorBudget::for_process(command_.brokers.value_or(1)).segment_files();
   const bool is_watched = command_.log_format == LogFormat::text && ::isatty(STDERR_FILENO) == 1;

@@ -39,8 +39,9 @@ class ProcessRun {
   // Whether the ready line is for a program.
   bool prints_json() const { return command_.ephemeral || command_.log_format == LogFormat::json; }
 
-  // Also creates the temporary directory of --ephemeral, which is removed with this object. A secured broker without
-  // cordwood.inspector.token gets a generated one, which then counts as configured and is therefore never printed.
+  // Also creates the temporary directory of --ephemeral, which is removed with this object, and copies the data of
+  // --from into it. A secured broker without cordwood.inspector.token gets a generated one, which then counts as
+  // configured and is therefore never printed.
   Result<BrokerSettings> load_settings();
   storage::LogEnvironment environment(const broker::Config& config);
   broker::Broker::StartOptions start_options() const;
@@ -79,6 +80,7 @@ class ProcessRun {
   io::PosixFileSystem disk_;
   UnsyncedFileSystem unsynced_disk_{disk_};
   std::unique_ptr<TemporaryDirectory> temporary_;
+  std::shared_ptr<remote_log::ObjectStore> object_store_;  // null unless --from has remote storage
   decoding::DecodingSettings schema_settings_;
   std::optional<std::string> generated_token_;
   std::unique_ptr<TokenFile> token_file_;

@@ -120,8 +120,12 @@ class BrokerRun {
 
 Result<int> run_with_logger(const RunBroker& command, Clock& clock, MonotonicNs began, Logger& logger) {
   ProcessRun process(command, clock, began, logger);
-  BrokerSettings settings = TRY(process.load_settings());
-  return command.brokers ? run_cluster(process, settings) : BrokerRun(process).run(std::move(settings));
+  Result<BrokerSettings> settings = process.load_settings();
+  if (!settings) {
+    if (const std::optional<int> code = process.exit_code_if_interrupted(settings.error())) return *code;
+    return settings.error();
+  }
+  return command.brokers ? run_cluster(process, *settings) : BrokerRun(process).run(*std::move(settings));
 }
 
 }  // namespace

@@ -55,20 +55,6 @@ constexpr cli::Positional kBackupPositionals[] = {
 constexpr cli::Grammar kBackupGrammar{
     .habit = cli::Habit::own, .options = kBackupOptions, .positionals = kBackupPositionals};
 
-// What a start after a crash checks, and cuts in place where it finds damage: a link to it would be cut too.
-std::set<io::Path> segments_to_recover(const DataDirectory& data) {
-  std::set<io::Path> files;
-  for (const PartitionOnDisk& partition : data.partitions) {
-    const LogDirOnDisk& log_dir = data.log_dirs[partition.log_dir];
-    if (log_dir.clean || log_dir.in_use) continue;
-    for (auto segment = partition.segments.rbegin(); segment != partition.segments.rend(); ++segment) {
-      files.insert(partition.log_file(*segment));
-      if (segment->base_offset <= partition.recovery_point.value_or(Offset{0})) break;
-    }
-  }
-  return files;
-}
-
 // Behind the last whole batch of a segment, or the last before damage.
 Result<Offset> end_offset_of(io::FileSystem& fs, const io::Path& path, Offset base_offset) {
   const std::shared_ptr<io::File> log = TRY(fs.open(path, io::OpenMode::read));
@@ -433,19 +419,6 @@ Result<int> verify_backup(Session& session, const io::Path& backup, bool json, c
   return bad == 0 ? 0 : 1;
 }
 
-void tell_absent_log_dirs(Session& session, const DataDirectory& data) {
-  const auto registered = data.image->brokers.find(data.config.node_id);
-  if (registered == data.image->brokers.end()) return;
-  for (const Uuid& id : registered->second.log_dirs) {
-    const auto is_it = [&](const LogDirOnDisk& log_dir) { return log_dir.meta && log_dir.meta->directory_id == id; };
-    if (std::ranges::any_of(data.log_dirs, is_it)) continue;
-    session.err.print(
-        "cordwood backup: the backup is incomplete: the broker also has a log directory with "
-        "directory.id={}, which was not given\n",
-        id.to_string());
-  }
-}
-
 Result<int> verify_backup_or_cluster(Session& session, const io::Path& backup, bool json) {
   const std::optional<ClusterManifest> cluster = TRY(read_cluster_manifest(session.files, backup));
   if (!cluster) return verify_backup(session, backup, json, "");
@@ -490,7 +463,9 @@ Result<int> copy_node(const Options& options, Session& session, const DataDirect
     const auto warning = describe_marked_replica(session.files, partition.directory);
     if (warning) session.err.print("cordwood backup: {}\n", *warning);
   }
-  tell_absent_log_dirs(session, data);
+  for (const std::string& warning : describe_absent_directories(data)) {
+    session.err.print("cordwood backup: the backup is incomplete: {}\n", warning);
+  }
   warn_of_remote_records(session, data);
   if (data.metadata_dir.empty() && !data.log_dirs.front().is_of_zookeeper) {
     session.err.print(

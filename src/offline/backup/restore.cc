@@ -4,6 +4,8 @@
 // (skip_ahead.h). A restore of topics copies only their partitions and gives the directories a metadata log of their
 // own (topic_takeover.h). If the backup has no metadata log, the first start adopts the partitions. A restore of topics
 // into a cluster member adds replicas to it (restored_replicas.h).
+#include "offline/backup/restore.h"
+
 #include <algorithm>
 #include <charconv>
 #include <iterator>
@@ -109,13 +111,15 @@ bool is_repair_state(const BackedUpFile& file) {
 class Restore {
  public:
   // `manifest` must outlive the object. `targets` has one directory for each log directory of the backup.
-  Restore(cli::Session& session, io::Path backup, const BackupManifest& manifest, std::vector<io::Path> targets)
+  Restore(cli::Session& session, io::Path backup, const BackupManifest& manifest, std::vector<io::Path> targets,
+          RestoreFile restore_file = nullptr)
       : session_(session),
         fs_(session.files),
         backup_(std::move(backup)),
         manifest_(manifest),
         files_(locate_files(manifest)),
-        targets_(std::move(targets)) {}
+        targets_(std::move(targets)),
+        restore_file_(std::move(restore_file)) {}
 
   std::int64_t copied_files() const { return copied_files_; }
   ByteCount copied_bytes() const { return copied_bytes_; }
@@ -348,7 +352,9 @@ class Restore {
 
   // With an empty `to`, the file is only compared with the manifest.
   Result<void> copy_and_check(const BackupFile& entry, const io::Path& to) {
-    const CopiedFile copied = TRY(copy_file(fs_, io::join(backup_, entry.name), to, entry.size, CopyUse::broker));
+    const io::Path from = io::join(backup_, entry.name);
+    const CopiedFile copied = TRY(restore_file_ && !to.empty() ? restore_file_(from, to, entry.size)
+                                                               : copy_file(fs_, from, to, entry.size, CopyUse::broker));
     if (copied.size == entry.size && copied.crc == entry.crc) return {};
     return Error{Errc::corrupt, fmt::format("{} does not match the size and checksum in the manifest", entry.name)};
   }
@@ -502,6 +508,7 @@ class Restore {
   const BackupManifest& manifest_;
   const std::vector<BackedUpFile> files_;
   const std::vector<io::Path> targets_;
+  const RestoreFile restore_file_;
   std::int64_t copied_files_ = 0;
   ByteCount copied_bytes_{0};
 };
@@ -600,21 +607,19 @@ Result<std::set<io::Path>> expect_no_cluster_at(io::FileSystem& fs, const Cluste
   return folders;
 }
 
-Result<int> restore_cluster(const cli::Options& options, cli::Session& session, const ClusterManifest& cluster,
-                            const std::vector<io::Path>& roots) {
+struct RestoredTotals {
+  std::int64_t files = 0;
+  ByteCount bytes{0};
+};
+
+Result<RestoredTotals> restore_nodes(cli::Session& session, const io::Path& backup, const ClusterManifest& cluster,
+                                     const std::vector<io::Path>& roots, const RestoreFile& restore_file) {
   io::FileSystem& fs = session.files;
-  const io::Path& backup = options.words()[0];
-  if (options.words().size() > 2) {
-    return Error{Errc::invalid, fmt::format("{} is the backup of a cluster. To restore topics, pass the folder of a "
-                                            "broker, such as {}",
-                                            backup, io::join(backup, cluster.nodes.front().name))};
-  }
   TRY(require_directory_count(cluster.roots, roots.size()));
   const std::set<io::Path> mount_points = TRY(expect_no_cluster_at(fs, cluster, roots));
   std::vector<io::Path> made;
   std::vector<std::vector<io::Path>> were_running;
-  std::int64_t files = 0;
-  ByteCount bytes{0};
+  RestoredTotals totals;
   // The controller comes last, so an interrupted restore leaves a directory that no cluster starts on.
   const auto restore_all = [&]() -> Result<void> {
     for (const io::Path& root : roots) {
@@ -626,12 +631,12 @@ Result<int> restore_cluster(const cli::Options& options, cli::Session& session, 
       const BackupManifest manifest = TRY(read_manifest(fs, io::join(backup, node.name)));
       TRY(require_directory_count(static_cast<std::size_t>(manifest.log_dirs), targets.size()));
       made.insert(made.end(), targets.begin(), targets.end());
-      Restore restore(session, io::join(backup, node.name), manifest, targets);
+      Restore restore(session, io::join(backup, node.name), manifest, targets, restore_file);
       TRY(restore.restore_everything(is_controller ? NodeRole::controller : NodeRole::member));
       if (is_controller) TRY(restore.skip_ahead());
       if (!is_controller && manifest.running.value_or(false)) were_running.push_back(targets);
-      files += restore.copied_files();
-      bytes += restore.copied_bytes();
+      totals.files += restore.copied_files();
+      totals.bytes += restore.copied_bytes();
     }
     const auto image = TRY(read_origin_metadata(fs, made.back()));
     std::map<TopicPartition, std::size_t> created;
@@ -652,7 +657,19 @@ Result<int> restore_cluster(const cli::Options& options, cli::Session& session, 
     for (const io::Path& folder : mount_points) std::ranges::move(own_paths_in(fs, folder), std::back_inserter(made));
     return undo(fs, made, restored.error());
   }
-  print_restored(options, session, files, bytes,
+  return totals;
+}
+
+Result<int> restore_cluster(const cli::Options& options, cli::Session& session, const ClusterManifest& cluster,
+                            const std::vector<io::Path>& roots) {
+  const io::Path& backup = options.words()[0];
+  if (options.words().size() > 2) {
+    return Error{Errc::invalid, fmt::format("{} is the backup of a cluster. To restore topics, pass the folder of a "
+                                            "broker, such as {}",
+                                            backup, io::join(backup, cluster.nodes.front().name))};
+  }
+  const RestoredTotals totals = TRY(restore_nodes(session, backup, cluster, roots, nullptr));
+  print_restored(options, session, totals.files, totals.bytes,
                  fmt::format(", for a cluster of {}", counted(std::ssize(cluster.nodes) - 1, "broker")));
   print_restore_note(session,
                      "at the next start the replicas of each partition compare their logs and keep the best "
@@ -725,6 +742,19 @@ int run_restore(const cli::Command& self, const cli::Words& words, cli::Session&
 }
 
 }  // namespace
+
+Result<void> restore_whole_backup(cli::Session& session, const io::Path& backup, const std::vector<io::Path>& targets,
+                                  const RestoreFile& restore_file) {
+  if (const std::optional<ClusterManifest> cluster = TRY(read_cluster_manifest(session.files, backup))) {
+    TRY(restore_nodes(session, backup, *cluster, targets, restore_file));
+    return {};
+  }
+  const BackupManifest manifest = TRY(read_manifest(session.files, backup));
+  TRY(require_directory_count(static_cast<std::size_t>(manifest.log_dirs), targets.size()));
+  Restore restore(session, backup, manifest, targets, restore_file);
+  TRY(restore_node(session, restore, targets));
+  return mark_complete_copies(session.files, targets);
+}
 
 extern const cli::Command restore_command{
     .name = "restore",

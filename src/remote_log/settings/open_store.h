@@ -8,6 +8,10 @@
 
 namespace cordwood::remote_log {
 
+// The errors are those of open_segment_store(), which calls it.
+Result<std::unique_ptr<ObjectStore>> open_object_store(const StoreSettings& settings,
+                                                       const StoreEnvironment& environment, StoreAccess access);
+
 // Reads local files, such as keys, and prepares a directory store. It uses no network and starts no thread.
 // If `objects` is given, it replaces the configured ObjectStore, and the settings choose only the layout.
 // Errors: invalid or unsupported, with a message that names the setting or the file.

@@ -10,6 +10,7 @@
 #include "io/memory_file_system.h"
 #include "remote_log/stores/directory_store.h"
 #include "remote_log/stores/faulty_store.h"
+#include "remote_log/stores/overlay_store.h"
 
 namespace cordwood::remote_log::stores_test {
 
@@ -45,6 +46,26 @@ struct Stores : testing::Test {
   io::MemFileSystem fs{&clock};
   std::shared_ptr<ObjectStore> store = open(fs);
 };
+
+TEST_F(Stores, AnOverlayKeepsEveryChangeAwayFromItsBase) {
+  ASSERT_TRUE(put(*store, "t/0/inherited", "of the base"));
+  const auto overlay =
+      make_overlay_store(store, open_directory_store({.root = "/own"}, {.fs = &fs, .clock = &clock}).value());
+  const std::string key = "a prefix that no directory can hold//t/0/new";
+  ASSERT_TRUE(put(*overlay, key, "its own"));
+  EXPECT_EQ(get(*overlay, key).value(), "its own");
+  ByteVector bytes(20);
+  EXPECT_EQ(overlay->read(key, {4}, bytes, {}).value(), 3);
+  EXPECT_EQ(overlay->read("t/0/inherited", {3}, bytes, {}).value(), 8);
+
+  ASSERT_TRUE(put(*overlay, "t/0/inherited", "replaced"));
+  EXPECT_EQ(get(*overlay, "t/0/inherited").value(), "replaced");
+  for (int i = 0; i < 2; ++i) EXPECT_TRUE(overlay->remove("t/0/inherited", {}));
+  EXPECT_EQ(get(*overlay, "t/0/inherited").value(), "of the base");
+  EXPECT_EQ(get(*overlay, "t/0/absent").error().code, Errc::not_found);
+  EXPECT_THAT(keys_of(*store), ElementsAre("t/0/inherited"));
+  EXPECT_EQ(staged_files(), 0);
+}
 
 TEST_F(Stores, ADirectoryWritesReadsListsAndRemoves) {
   for (const char* key : {"a/0/x", "a/1/y", "ab/z", "top"}) ASSERT_TRUE(put(*store, key, "content"));

@@ -1,5 +1,5 @@
-// What --from adds to an ephemeral run: a private copy of the data, the settings that follow from it, and a remote store
-// that keeps every change to itself. Design: docs/contributing/internals/tools.md.
+// What --from adds to an ephemeral run: a private copy of the data, the settings that follow from it, and a remote
+// store that keeps every change to itself. Design: docs/contributing/internals/tools.md.
 //
 // Thread safety: immutable.
 #pragma once
@@ -24,12 +24,14 @@ class PreparedData {
   static Result<PreparedData> copy(const RunBroker& command, const io::Path& directory,
                                    const offline::CopyEnvironment& environment);
 
-  // Adds the directories of the copy, and defaults for the keys that the user has not set.
-  void add_settings(SettingList& settings) const;
+  // Adds values for keys that the user has not set. They take precedence over other defaults, so call this first.
+  void add_defaults(SettingList& settings) const;
+  void add_directories(SettingList& settings) const;
 
-  // Returns the value for Broker::StartOptions::object_store, which is null without remote storage.
-  // Fails with Errc::invalid if the store cannot be read.
-  Result<std::shared_ptr<remote_log::ObjectStore>> open_store(const broker::Config& config) const;
+  // Keeps a broker with these settings away from the original's cluster and objects. Returns the value for
+  // Broker::StartOptions::object_store, which is null without remote storage. Fails with Errc::invalid for a cluster
+  // member, and if the store cannot be read.
+  Result<std::shared_ptr<remote_log::ObjectStore>> isolate(const broker::Config& config) const;
 
  private:
   PreparedData(offline::PrivateCopy copy, io::Path directory, offline::CopyEnvironment environment)

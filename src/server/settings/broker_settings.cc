@@ -18,6 +18,7 @@
 #include "broker/configs/setting_messages.h"
 #include "broker/configs/tiering/remote_store_settings.h"
 #include "security/java_options.h"
+#include "server/prepared/prepared_data.h"
 #include "server/settings/container_defaults.h"
 #include "server/settings/kafka_variables.h"
 #include "server/settings/secret_files.h"
@@ -237,6 +238,7 @@ Result<void> complete_settings(const RunBroker& command, const SettingSources& s
   if (command.remote_storage) {
     settings.push_back({std::string(remote_log::kRemoteStorageKey), *command.remote_storage, "--remote-storage"});
   }
+  if (sources.prepared != nullptr) sources.prepared->add_defaults(settings);
   if (command.ephemeral) apply_ephemeral(command, sources.variables, settings);
   if (command.data_dir) settings.push_back({"log.dirs", *command.data_dir, "--data-dir"});
   const auto variable = [&](std::string_view name) { return find_variable(sources.variables, name); };
@@ -294,6 +296,7 @@ Result<BrokerSettings> load_settings_of(std::optional<NodeId> id, const RunBroke
   warn_about_shell_syntax(settings, logger);
   if (reads_environment) TRY(add_secret_files(sources.files, sources.variables, settings));
   if (temporary_directory) settings.push_back({"log.dirs", *temporary_directory, "--ephemeral"});
+  if (sources.prepared != nullptr) sources.prepared->add_directories(settings);
 
   BrokerSettings result{TRY(broker::Config::from_settings(settings, logger)),
                         has_container_defaults && !chooses_inspector};

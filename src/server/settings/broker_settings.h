@@ -24,11 +24,14 @@
 
 namespace cordwood::server {
 
+class PreparedData;
+
 struct SettingSources {
   io::FileSystem& files;
   const Variables& variables;
   // Optional. Translates a path, for a caller that reads the settings of another process.
   std::function<io::Path(const io::Path&)> locate;
+  const PreparedData* prepared = nullptr;  // with --from
 };
 
 struct BrokerSettings {
