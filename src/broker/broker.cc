@@ -108,6 +108,7 @@ Result<void> Broker::open_security(const StartOptions& options, const metadata::
   security_ = TRY(Security::open(config_, {*environment_.fs, clock(), logger()}, *metrics_registry_, *io_pool_,
                                  {stored_image, options.serves_clients, options.authorizer, options.throttle}));
   pipeline_ = std::make_unique<RequestPipeline>(clock(), *metrics_registry_, security_->authorizer(), security_->throttle());
+  if (options.faults) pipeline_->enable_faults(*this, options.faults);
   return {};
 }
 
@@ -259,6 +260,7 @@ void Broker::stop_disk_work() {
 
 Result<void> Broker::shut_down() {
   if (shut_down_.exchange(true)) return {};
+  pipeline_->stop_faults();
   stop_disk_work();
   delayed_operations_->shut_down();
   marker_channel_->stop();

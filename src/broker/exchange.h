@@ -101,7 +101,9 @@ class Exchange {
   // Null unless quotas existed when the request arrived. See request_meter.h.
   const std::shared_ptr<RequestMeter>& meter() const { return meter_; }
   void set_meter(std::shared_ptr<RequestMeter> meter) { meter_ = std::move(meter); }
-  // Usually null. Errors that the pipeline has chosen for partitions of a fetch session. See api/partition_errors.h.
+  // Internal. A stage of the pipeline may replace it, to stand between the handler and the connection.
+  protocol::Responder& responder() { return request_.responder; }
+  // Internal, and usually null. See api/partition_errors.h.
   const PartitionErrors* partition_errors() const { return partition_errors_.get(); }
   void set_partition_errors(std::shared_ptr<const PartitionErrors> errors) { partition_errors_ = std::move(errors); }
   const Admission& admission() const { return admission_; }

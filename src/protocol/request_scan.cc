@@ -4,6 +4,7 @@
 
 #include "protocol/header.h"
 #include "protocol/request_layout.h"
+#include "protocol/request_outline.h"
 #include "protocol/wire.h"
 
 namespace cordwood::protocol {
@@ -12,10 +13,11 @@ namespace {
 class RequestScanner {
  public:
   RequestScanner(BytesView body, Form form, std::int16_t version, const RequestSize& limit)
-      : reader_(body), is_flexible_(form == Form::flexible), version_(version), limit_(limit) {}
+      : body_(body), reader_(body), is_flexible_(form == Form::flexible), version_(version), limit_(limit) {}
 
-  RequestScan run(std::span<const FieldLayout> layout) {
-    Scope request{.key = scan_.first_entries.data()};
+  // With `outline`, it fills that instead of RequestScan::first_entries.
+  RequestScan run(std::span<const FieldLayout> layout, RequestEntry* outline = nullptr) {
+    Scope request{.key = outline != nullptr ? &outline->key : scan_.first_entries.data(), .entry = outline};
     structure(layout, request);
     scan_.is_well_formed = may_continue();
     return scan_;
@@ -24,8 +26,9 @@ class RequestScanner {
  private:
   // The request or the array element that is being scanned.
   struct Scope {
-    EntryKey* key = nullptr;      // its place in RequestScan::first_entries, if it has one
-    std::int64_t name_bytes = 0;  // of its strings so far, and of those around it
+    EntryKey* key = nullptr;        // its place in RequestScan::first_entries, if it has one
+    std::int64_t name_bytes = 0;    // of its strings so far, and of those around it
+    RequestEntry* entry = nullptr;  // its place in the outline, if it has one
   };
 
   bool may_continue() const { return reader_.ok() && !scan_.size.exceeds(limit_); }
@@ -68,15 +71,34 @@ class RequestScanner {
   }
 
   void array(const FieldLayout& layout, const Scope& parent) {
+    const std::size_t start = reader_.position();
     const std::int64_t count = length(FieldKind::structure);
     if (count > kLargestArray || count > static_cast<std::int64_t>(reader_.remaining())) reader_.fail();
-    const bool has_key = parent.key != nullptr && parent.key != &scan_.first_entries.back();
+    const bool has_key = parent.entry == nullptr && parent.key != nullptr && parent.key != &scan_.first_entries.back();
+    const bool is_outlined = parent.entry != nullptr && parent.entry->list.empty();
     for (std::int64_t i = 0; i < count && may_continue(); ++i) {
       ++scan_.size.entries;
       scan_.size.text_bytes += parent.name_bytes;
       Scope element{.key = i == 0 && has_key ? parent.key + 1 : nullptr, .name_bytes = parent.name_bytes};
-      value(layout, element);
+      if (is_outlined) {
+        outline_element(layout, element, parent.entry->entries.emplace_back());
+      } else {
+        value(layout, element);
+      }
     }
+    if (is_outlined) parent.entry->list = bytes_since(start);
+  }
+
+  void outline_element(const FieldLayout& layout, Scope& scope, RequestEntry& entry) {
+    const std::size_t start = reader_.position();
+    scope.key = &entry.key;
+    scope.entry = &entry;
+    value(layout, scope);
+    entry.bytes = bytes_since(start);
+  }
+
+  BytesView bytes_since(std::size_t start) const {
+    return reader_.ok() ? body_.subspan(start, reader_.position() - start) : BytesView();
   }
 
   void value(const FieldLayout& layout, Scope& scope) {
@@ -119,6 +141,7 @@ class RequestScanner {
     if (scope.key != nullptr && !scope.key->name) scope.key->name = as_text(content);
   }
 
+  BytesView body_;
   ByteReader reader_;
   bool is_flexible_;
   std::int16_t version_;
@@ -130,6 +153,14 @@ class RequestScanner {
 
 RequestScan scan_request(std::int16_t api_key, std::int16_t version, BytesView body, const RequestSize& limit) {
   return RequestScanner(body, request_form(api_key, version), version, limit).run(request_layout(api_key));
+}
+
+std::optional<RequestEntry> outline_request(std::int16_t api_key, std::int16_t version, BytesView body,
+                                            const RequestSize& limit) {
+  RequestEntry request{.bytes = body};
+  RequestScanner scanner(body, request_form(api_key, version), version, limit);
+  if (!scanner.run(request_layout(api_key), &request).is_well_formed) return std::nullopt;
+  return request;
 }
 
 }  // namespace cordwood::protocol

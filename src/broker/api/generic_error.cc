@@ -1,7 +1,9 @@
 #include "broker/api/generic_error.h"
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -16,15 +18,15 @@ namespace {
 // Fills in the parts of a response.
 class Rejection {
  public:
-  Rejection(const protocol::RequestScan& scan, protocol::ErrorCode code, std::string message)
-      : scan_(scan), code_(code), message_(std::move(message)) {}
+  Rejection(const protocol::EntryPath& entry, protocol::ErrorCode code, std::string message)
+      : entry_(entry), code_(code), message_(std::move(message)) {}
 
   protocol::ErrorCode code() const { return code_; }
 
-  // Depth 1 is the first entry of the request, depth 2 the first entry inside that, and so on.
-  std::string name(std::size_t depth = 1) const { return std::string(scan_.first_entries[depth].name.value_or("")); }
-  Uuid id() const { return scan_.first_entries[1].id.value_or(Uuid{}); }
-  std::int32_t number(std::size_t depth) const { return scan_.first_entries[depth].number.value_or(-1); }
+  // Depth 1 is an entry of the request, depth 2 an entry inside that, and so on.
+  std::string name(std::size_t depth = 1) const { return std::string(entry_[depth].name.value_or("")); }
+  Uuid id() const { return entry_[1].id.value_or(Uuid{}); }
+  std::int32_t number(std::size_t depth) const { return entry_[depth].number.value_or(-1); }
 
   // Sets the error code and the message, as far as `part` has fields for them.
   template <class Part>
@@ -34,8 +36,12 @@ class Rejection {
     return part;
   }
 
+  // Returns the topic's entry, which is added unless the response has it already.
   template <class Topic>
   Topic& add_topic(std::vector<Topic>& topics) const {
+    for (std::size_t back = 1; back <= std::min(topics.size(), kMaxSearchedTopics); ++back) {
+      if (Topic& topic = topics[topics.size() - back]; is_own_topic(topic)) return topic;
+    }
     Topic& topic = mark(topics.emplace_back());
     if constexpr (requires { topic.name; }) topic.name = name();
     if constexpr (requires { topic.topic; }) topic.topic = name();
@@ -65,7 +71,20 @@ class Rejection {
   }
 
  private:
-  const protocol::RequestScan& scan_;
+  // Keeps the work for a huge request linear. A response that lists a topic twice is still valid.
+  static constexpr std::size_t kMaxSearchedTopics = 100;
+
+  template <class Topic>
+  bool is_own_topic(const Topic& topic) const {
+    const std::string_view own_name = entry_[1].name.value_or("");
+    bool is_own = true;
+    if constexpr (requires { topic.name; }) is_own = topic.name == own_name;
+    if constexpr (requires { topic.topic; }) is_own = topic.topic == own_name;
+    if constexpr (requires { topic.topic_id; }) is_own = is_own && topic.topic_id == id();
+    return is_own;
+  }
+
+  const protocol::EntryPath& entry_;
   protocol::ErrorCode code_;
   std::string message_;
 };
@@ -202,13 +221,30 @@ void add_entry(DescribeShareGroupOffsetsResponse& response, const Rejection& rej
   rejection.mark(response.groups.emplace_back()).group_id = rejection.name();
 }
 
+// Two APIs need their entries only if the top-level error code stays NONE.
+template <class Response>
+void add_result(Response& response, const Rejection& rejection) {
+  add_entry(response, rejection);
+}
+void add_result(AlterPartitionReassignmentsResponse& response, const Rejection& rejection) {
+  rejection.add_topic_partition(response.responses);
+}
+void add_result(OffsetDeleteResponse& response, const Rejection& rejection) {
+  rejection.add_topic_partition(response.topics);
+}
+
+template <class Response>
+void add_results(Response& response, const FailedEntries& failed) {
+  for (const EntryPath& entry : failed.entries) add_result(response, Rejection(entry, failed.code, failed.message));
+}
+
 void respond(Exchange& exchange, ErrorCode code, const std::string& message, ErrorEntry entry) {
   const ApiEntry& api = *find_api(exchange.api_key());
   // A JoinGroup that waited has released its frame, and its response repeats nothing from it.
   const RequestScan scan = api.key == JoinGroupRequest::kApiKey
                                ? RequestScan()
                                : scan_request(api.key, exchange.version(), exchange.body(), api.limits.max_size());
-  const Rejection parts(scan, code, message);
+  const Rejection parts(scan.first_entries, code, message);
   // The first number of a Produce request is `acks`.
   if (api.key == ProduceRequest::kApiKey && parts.number(0) == 0) return exchange.close(message);
   // Old versions of FindCoordinator have their only entry at the top level.
@@ -228,6 +264,27 @@ void respond(Exchange& exchange, ErrorCode code, const std::string& message, Err
 
 void respond_with_error(Exchange& exchange, protocol::ErrorCode code, const std::string& message, ErrorEntry entry) {
   rejection_parts::respond(exchange, code, message, entry);
+}
+
+void respond_with_failed_entries(Exchange& exchange, const FailedEntries& failed, TopLevelError top_level) {
+  protocol::for_each_response([&]<class Response>() {
+    if (Response::kApiKey != exchange.api_key()) return;
+    Response response;
+    if (top_level == TopLevelError::set) rejection_parts::Rejection({}, failed.code, failed.message).mark(response);
+    rejection_parts::add_results(response, failed);
+    exchange.answer(response);
+  });
+}
+
+void add_failed_entries(std::int16_t api_key, std::int16_t version, const FailedEntries& failed,
+                        protocol::Decoder& from, protocol::Encoder& into) {
+  protocol::for_each_response([&]<class Response>() {
+    if (Response::kApiKey != api_key) return;
+    Response response;
+    decode(response, from, version);
+    rejection_parts::add_results(response, failed);
+    encode(response, into, version);
+  });
 }
 
 }  // namespace cordwood::broker

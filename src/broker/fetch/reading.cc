@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "broker/api/partition_errors.h"
 #include "broker/authorizer.h"
 #include "broker/fetch/followers.h"
 #include "broker/replication/leader/replica_selector.h"
@@ -68,6 +69,8 @@ ErrorCode check_fetch_divergence(const storage::PartitionLog& log, const FetchPa
 std::optional<storage::ReadOptions> prepare_fetch_read(const FetchDependencies& deps, const Exchange& exchange,
                                                        const FetchReader& reader, const FetchPartition& asked,
                                                        FetchBudget budget, FetchReading& reading) {
+  reading.error = preset_error(exchange, asked.key.topic, asked.key.topic_id, asked.key.partition);
+  if (reading.error != ErrorCode::NONE) return std::nullopt;
   Located located = locate_for_fetch(deps, reader, asked.key);
   if (authorize_fetch_read(deps, exchange, reader, asked.key, located) == Verdict::denied) {
     reading.error = ErrorCode::TOPIC_AUTHORIZATION_FAILED;

@@ -101,6 +101,8 @@ FetchParams fetch_params_of(const FetchDependencies& deps, const Exchange& excha
 FetchPlan plan_fetch(const FetchDependencies& deps, const Exchange& exchange, const FetchRequest& request,
                      const FetchParams& params) {
   FetchSessionCache::Request asked = session_request(request, params.reader);
+  // An idle partition would not be read, and so would not get its error.
+  if (exchange.partition_errors() != nullptr) return deps.sessions.begin(std::move(asked));
   asked.follower = idle_follower_of(deps, params);
   asked.consumer = idle_consumer_of(params.reader);
   if (asked.consumer && exchange.admission().authorizer != nullptr) {

@@ -11,6 +11,7 @@
 #include "broker/api/request_worker.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/pipeline/faults/fault_stage.h"
 #include "broker/pipeline/forwarding/forwarded_apis.h"
 #include "broker/produce/context.h"
 #include "broker/request_meter.h"
@@ -64,6 +65,18 @@ RequestPipeline::RequestPipeline(const Clock& clock, metrics::Registry& registry
                                  std::shared_ptr<const Authorizer> authorizer, std::shared_ptr<Throttle> throttle)
     : clock_(clock), authorizer_(std::move(authorizer)), throttle_(std::move(throttle)), metrics_(registry, clock) {}
 
+void RequestPipeline::enable_faults(Broker& broker, std::shared_ptr<FaultRules> rules) {
+  faults_ = std::make_shared<FaultStage>(broker, std::move(rules), [&broker](Exchange exchange) {
+    const ApiEntry& api = *find_api(exchange.api_key());
+    const MeteredWork work(exchange.meter());
+    dispatch(api, broker, std::move(exchange));
+  });
+}
+
+void RequestPipeline::stop_faults() {
+  if (faults_) faults_->stop();
+}
+
 void RequestPipeline::handle(Broker& broker, protocol::Request request) {
   if (uses_sasl(request.peer->security_protocol) && !passes_authentication(broker, request)) return;
   protocol::RequestHeader header{.client_id = take_spare<std::string, Exchange>()};
@@ -83,6 +96,9 @@ void RequestPipeline::handle(Broker& broker, protocol::Request request) {
   metrics_.record_received(admission.api_index);
   Exchange exchange(std::move(request), std::move(header), admission);
   if (throttle_ && throttle_->needs_meter()) exchange.set_meter(std::make_shared<RequestMeter>(clock_));
+  if (faults_) [[unlikely]] {
+    return faults_->handle(std::move(exchange));
+  }
   const MeteredWork work(exchange.meter());
   dispatch(*api, broker, std::move(exchange));
 }

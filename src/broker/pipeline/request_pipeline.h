@@ -2,6 +2,7 @@
 //
 //   1. Admit. On a SASL listener, the Authenticator takes every request until the connection has logged in. handle()
 //      then reads the header, and closes the connection if the API or its version is not served.
+//      With --faults, the FaultStage then gets the request, and may fail or hold it (faults/fault_stage.h).
 //   2. Limit. The RequestLimiter rejects a request that is too large, and chooses the thread for the others.
 //   3. Authorize and handle. The handler calls authorise() for each resource, because only the handler knows the
 //      resources of a request and the error code for each. The exchange carries the pipeline's Authorizer.
@@ -27,12 +28,20 @@
 
 namespace cordwood::broker {
 
+class FaultRules;
+class FaultStage;
+
 class RequestPipeline {
  public:
   // A null authorizer allows everything, and a null throttle never pauses a client. `clock` and `registry` must outlive
   // the pipeline.
   RequestPipeline(const Clock& clock, metrics::Registry& registry, std::shared_ptr<const Authorizer> authorizer,
                   std::shared_ptr<Throttle> throttle);
+
+  // Internal. Adds the FaultStage. Call it before the first request. `broker` must outlive the pipeline.
+  void enable_faults(Broker& broker, std::shared_ptr<FaultRules> rules);
+  // Internal. Once this has returned, no request that a fault has held reaches its handler.
+  void stop_faults();
 
   // Runs stages 1 to 3. Must be called on the event loop of the connection.
   void handle(Broker& broker, protocol::Request request);
@@ -58,6 +67,7 @@ class RequestPipeline {
   const std::shared_ptr<const Authorizer> authorizer_;
   const std::shared_ptr<Throttle> throttle_;
   RequestMetrics metrics_;
+  std::shared_ptr<FaultStage> faults_;  // null without --faults
 };
 
 }  // namespace cordwood::broker

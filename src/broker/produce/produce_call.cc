@@ -1,5 +1,7 @@
 #include "broker/produce/produce_call.h"
 
+#include "broker/api/partition_errors.h"
+
 namespace cordwood::broker {
 
 using protocol::ErrorCode;
@@ -11,6 +13,8 @@ bool ProduceCall::decode() {
 }
 
 Located ProduceCall::locate(const ProduceEntry& entry) const {
+  const ErrorCode preset = preset_error(exchange_, entry.topic->name, entry.topic->topic_id, entry.index());
+  if (preset != ErrorCode::NONE) return {nullptr, preset};
   return names_topics_by_id() ? context_.locator.locate(entry.topic->topic_id, entry.index())
                               : context_.locator.locate(entry.topic->name, entry.index());
 }

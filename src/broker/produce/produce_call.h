@@ -37,7 +37,7 @@ class ProduceCall {
   std::int16_t acks() const { return request().acks; }
   bool names_topics_by_id() const { return exchange_.version() >= kTopicIdsProduceVersion; }
 
-  // Looks up the partition that the entry names.
+  // Looks up the partition that the entry names, unless the pipeline has chosen an error for it.
   Located locate(const ProduceEntry& entry) const;
 
   // Sets the entry's error. NOT_LEADER_OR_FOLLOWER also names the current leader (KIP-951).

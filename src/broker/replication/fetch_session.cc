@@ -158,6 +158,11 @@ FetchSessionCache::Conclusion FetchSessionCache::finish(const FetchPlan& plan, s
   return conclusion;
 }
 
+std::vector<FetchKey> FetchSessionCache::keys_of(std::int32_t session_id) const {
+  const std::shared_ptr<FetchSession> session = find(session_id);
+  return session ? session->keys() : std::vector<FetchKey>();
+}
+
 std::size_t FetchSessionCache::size() const {
   const std::shared_lock lock(mu_);
   return sessions_.size();

@@ -182,6 +182,9 @@ class FetchSessionCache {
   // this, so that its session does not take the withheld response for sent.
   static Conclusion preview(const FetchPlan& plan, std::span<const FetchVerdict> verdicts);
 
+  // Returns the partitions of a session in no particular order, or none if the session does not exist.
+  std::vector<FetchKey> keys_of(std::int32_t session_id) const;
+
   std::size_t size() const;
 
  private:

@@ -87,6 +87,13 @@ FetchSession::Size FetchSession::begin(const FetchSessionCache::Request& request
   return {index_.size(), bytes_};
 }
 
+std::vector<FetchKey> FetchSession::keys() const {
+  MutexLock lock(mu_);
+  std::vector<FetchKey> keys;
+  for (const auto& [key, place] : index_) keys.push_back(key.get());
+  return keys;
+}
+
 FetchSessionCache::Conclusion FetchSession::preview(const FetchPlan& plan,
                                                     std::span<const FetchVerdict> verdicts) const {
   MutexLock lock(mu_);

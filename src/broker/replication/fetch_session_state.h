@@ -43,6 +43,8 @@ class FetchSession : public std::enable_shared_from_this<FetchSession> {
   // Applies an incremental request and fills `plan`, or sets plan.error and changes nothing. Returns the new size.
   Size begin(const FetchSessionCache::Request& request, MonotonicNs now, FetchPlan& plan);
 
+  std::vector<FetchKey> keys() const;
+
   // These implement the methods of FetchSessionCache with the same names.
   bool add_resumed(FetchPlan& plan);
   void on_resumed(const FetchPlan& plan, BoundFunction wake);

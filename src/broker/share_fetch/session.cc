@@ -138,6 +138,13 @@ std::size_t Session::partition_count() const {
   return partitions_.size();
 }
 
+std::vector<PartitionKey> Session::keys() const {
+  MutexLock lock(mu_);
+  std::vector<PartitionKey> keys;
+  for (const SessionPartition& entry : partitions_) keys.push_back(entry.key);
+  return keys;
+}
+
 Session::Standing Session::standing(std::int32_t epoch) const {
   MutexLock lock(mu_);
   if (epoch > kInitialShareEpoch && next_epoch_ != share_epoch_after(epoch)) return Standing::overtaken;

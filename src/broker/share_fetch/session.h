@@ -111,6 +111,7 @@ class Session {
                               std::span<const PartitionKey> forgotten, std::vector<SessionPartition>* into);
 
   std::size_t partition_count() const;
+  std::vector<PartitionKey> keys() const;
   // Moves partitions between the budgets after topics were created, extended or deleted. This may exceed their limits.
   void recount(const metadata::Image& image);
 

@@ -209,6 +209,15 @@ bool SessionCache::has_more_partitions(std::string_view group_id, std::string_vi
   return session && session->partition_count() > count;
 }
 
+std::vector<PartitionKey> SessionCache::keys_of(std::string_view group_id, std::string_view member_id) const {
+  std::shared_ptr<Session> session;
+  {
+    MutexLock lock(mu_);
+    session = find(group_id, member_id);
+  }
+  return session ? session->keys() : std::vector<PartitionKey>();
+}
+
 std::shared_ptr<GroupPartitions> SessionCache::find_group(std::string_view group_id) const {
   MutexLock lock(mu_);
   const auto at = groups_.find(group_id);

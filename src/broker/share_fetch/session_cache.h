@@ -68,6 +68,8 @@ class SessionCache : public std::enable_shared_from_this<SessionCache> {
 
   // Whether the member has a session with more than `count` partitions. It takes no lock if the broker has fewer.
   bool has_more_partitions(std::string_view group_id, std::string_view member_id, std::size_t count) const;
+  // Returns the partitions of the member's session, or none if it has no session.
+  std::vector<PartitionKey> keys_of(std::string_view group_id, std::string_view member_id) const;
   // Returns null if the group is not open.
   std::shared_ptr<GroupPartitions> find_group(std::string_view group_id) const;
   std::vector<std::shared_ptr<GroupPartitions>> groups() const;

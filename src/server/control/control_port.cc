@@ -87,7 +87,6 @@ class ControlService final : public node::MonitoringService {
   net::HttpAnswer answer_other_route(const GuardedRequest& guarded) override {
     const ControlRequest request{guarded.http.method == "POST", guarded.target.path, guarded.http.body};
     const std::string group = request.path.empty() ? "" : request.path.front();
-    if (group == "faults") return answer_fault_route(faults_, brokers_.ids(), guarded.http, request.path);
     Result<std::string> body = route(group, request);
     if (!body) return error_answer(control_status_of(body.error().code), escape_for_log(body.error().message()));
     if (group == "brokers") return node::text_answer(200, *std::move(body));
@@ -95,7 +94,8 @@ class ControlService final : public node::MonitoringService {
   }
 
   Result<std::string> route(const std::string& group, const ControlRequest& request) {
-    // These routes wait, which must not hold up a request that removes a fault. Their waits are bounded, so they
+    if (group == "faults") return handle_fault_request(request, faults_, brokers_.ids());
+    // The other routes wait, which must not hold up a request that removes a fault. Their waits are bounded, so they
     // also run if they are not admitted.
     const net::SlowCall slow_call;
     if (group == "brokers") return handle_broker_request(request, brokers_);

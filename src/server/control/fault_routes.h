@@ -9,15 +9,16 @@
 #include <span>
 #include <string>
 
+#include "base/result.h"
 #include "base/types.h"
 #include "broker/pipeline/faults/fault_rules.h"
-#include "net/http/http_server.h"
+#include "server/control/control_request.h"
 
 namespace cordwood::server {
 
-// Responds to a request that has passed the guard, and whose decoded `path` starts with "faults". An error has its
-// reason as plain text. `rules` is null without --faults, which gives 409. `brokers` are the ids that a rule may name.
-net::HttpAnswer answer_fault_route(broker::FaultRules* rules, std::span<const NodeId> brokers,
-                                   const net::HttpRequest& request, std::span<const std::string> path);
+// The path of `request` starts with "faults". `rules` is null without --faults. `brokers` are the ids that a rule may
+// name.
+Result<std::string> handle_fault_request(const ControlRequest& request, broker::FaultRules* rules,
+                                         std::span<const NodeId> brokers);
 
 }  // namespace cordwood::server

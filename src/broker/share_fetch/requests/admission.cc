@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/threads/spares.h"
+#include "broker/api/partition_errors.h"
 #include "broker/authorizer.h"
 #include "broker/groups/share/admission.h"
 #include "broker/share_fetch/dependencies.h"
@@ -40,7 +41,10 @@ void check_acknowledgements(const Dependencies& deps, const Exchange& exchange, 
   for (PartitionAcknowledgements& entry : acknowledgements.partitions) {
     const auto batches = acknowledgements.batches_of(entry);
     const Located located = locate_for_share_request(deps, exchange, entry.key);
-    if (located.error != ErrorCode::UNKNOWN_TOPIC_ID && !are_well_formed(batches, may_renew)) {
+    const ErrorCode preset = preset_error(exchange, {}, entry.key.topic_id, entry.key.partition);
+    if (preset != ErrorCode::NONE) {
+      entry.status.error = preset;
+    } else if (located.error != ErrorCode::UNKNOWN_TOPIC_ID && !are_well_formed(batches, may_renew)) {
       entry.status.error = ErrorCode::INVALID_REQUEST;
     } else if (!is_readable_somewhere(located)) {
       entry.status.error = located.error;
@@ -115,7 +119,10 @@ void plan_share_fetch(const Dependencies& deps, const Exchange& exchange, const 
     target.entry = entry;
     const Located located = locate_for_share_request(deps, exchange, entry.key);
     target.entry.has_existed |= located.error != ErrorCode::UNKNOWN_TOPIC_ID;
-    if (!is_readable_somewhere(located)) {
+    const ErrorCode preset = preset_error(exchange, {}, entry.key.topic_id, entry.key.partition);
+    if (preset != ErrorCode::NONE) {
+      target.error = preset;
+    } else if (!is_readable_somewhere(located)) {
       // A session of Kafka remembers the name of a topic, so a deleted one is not an unknown ID.
       const bool is_deleted = located.error == ErrorCode::UNKNOWN_TOPIC_ID && entry.has_existed;
       target.error = is_deleted ? ErrorCode::UNKNOWN_TOPIC_OR_PARTITION : located.error;
