@@ -11,6 +11,10 @@ command per line and responds with one line: "ok" followed by words, or "error" 
                                       joins the group, and copies the next COUNT records of the topic FROM to
                                       partition 0 of TO. One transaction holds the copies and the group's offset.
 
+The Java client and librdkafka also take this command:
+
+    open NAME plain|idempotent        creates a producer without transactions, for use with send
+
 Clients that have the consumer protocol of KIP-848 also take these commands:
 
     join NAME GROUP PROTOCOL SUBSCRIPTION   starts a member that polls in the background. A subscription that begins

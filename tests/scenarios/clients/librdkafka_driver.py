@@ -61,6 +61,9 @@ class Commands:
         self.producers[name] = Producer({**self.settings, "transactional.id": transactional_id})
         self.producers[name].init_transactions()
 
+    def open(self, name, kind):
+        self.producers[name] = Producer({**self.settings, "enable.idempotence": kind == "idempotent"})
+
     def begin(self, name):
         self.producers[name].begin_transaction()
 

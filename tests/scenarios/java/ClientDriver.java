@@ -37,6 +37,7 @@ public class ClientDriver {
         String name = words[1];
         switch (words[0]) {
             case "init" -> init(name, words[2]);
+            case "open" -> open(name, words[2]);
             case "begin" -> producers.get(name).beginTransaction();
             case "send" -> send(producers.get(name), words[2], Integer.parseInt(words[3]), words[4]);
             case "commit" -> producers.get(name).commitTransaction();
@@ -57,6 +58,12 @@ public class ClientDriver {
         settings.put("bootstrap.servers", address);
         settings.put("retry.backoff.ms", "20");
         return settings;
+    }
+
+    static void open(String name, String kind) {
+        Properties settings = settings();
+        settings.put("enable.idempotence", String.valueOf(kind.equals("idempotent")));
+        producers.put(name, new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer()));
     }
 
     static KafkaProducer<String, String> init(String name, String transactionalId) {
