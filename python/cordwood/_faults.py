@@ -37,10 +37,12 @@ class Fault:
         """How many requests the rule has affected. It stays available after remove(), stop() and kill()."""
         if self._final_hits is not None:
             return self._final_hits
+        if not self._client.is_running:
+            raise BrokerError(f"the broker of {self!r} crashed or hung, and ended before its hits were read")
         return int(json.loads(self._client.get(f"/faults/{self._id}", "read the hits of a fault"))["hits"])
 
     def remove(self) -> None:
-        """Ends the rule. Does nothing if it has already ended, or if the broker has stopped."""
+        """Ends the rule, and releases the requests that it delays. Does nothing if the broker has stopped."""
         if self._client.is_running:
             self._client.post(f"/faults/{self._id}/remove", {}, "remove a fault")
 
@@ -93,7 +95,7 @@ class _FaultInjection:
         return self._add_fault({"action": "disconnect"}, **options)
 
     def drop_response(self, **options: Unpack[_RuleOptions]) -> Fault:
-        """Applies the request, but does not send its response. The options are those of return_error()."""
+        """Applies the request, then disconnects instead of responding. The options are those of return_error()."""
         return self._add_fault({"action": "drop_response"}, **options)
 
     def clear_faults(self) -> None:

@@ -17,11 +17,11 @@ class _StorageTasks:
         self._run_storage_task("roll", topic, partition, "roll")
 
     def apply_retention(self, topic: str, partition: int | None = None) -> None:
-        """Deletes the segments that the topic's retention settings allow to be deleted."""
+        """Deletes the segments that the topic's retention settings do not keep, also the active one."""
         self._run_storage_task("retain", topic, partition, "apply retention to")
 
     def compact(self, topic: str, partition: int | None = None) -> None:
-        """Compacts the closed segments of a compacted topic. Call roll() first to include the latest records."""
+        """Rolls, and compacts the whole log of a compacted topic. A tombstone survives its first compaction."""
         self._run_storage_task("compact", topic, partition, "compact")
 
     def _run_storage_task(self, route: str, topic: str, partition: int | None, verb: str) -> None:

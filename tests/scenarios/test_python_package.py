@@ -371,15 +371,38 @@ def test_the_plugin_applies_markers_and_shows_logs(run, tmp_path):
     assert re.search(r"cordwood\.BrokerError: .*--port must be", output)
 
 
+CLUSTER_MARKER_TESTS = """
+import pytest
+from confluent_kafka.admin import AdminClient
+
+pytestmark = pytest.mark.cordwood(faults=True, broker_settings={1: {"broker.rack": "a"}, 2: {"broker.rack": "b"}})
+
+@pytest.mark.cordwood(brokers=2, broker_settings={1: {"num.io.threads": 2}, 2: {"broker.rack": "c"}})
+def test_merged(cordwood_cluster):
+    admin = AdminClient({"bootstrap.servers": cordwood_cluster.bootstrap_servers})
+    assert {node.id: node.rack for node in admin.describe_cluster().result(120).nodes} == {1: "a", 2: "c"}
+    assert cordwood_cluster.disconnect(api="Produce").hits == 0
+
+def test_the_outer_marker_is_unchanged():
+    assert pytestmark.kwargs["broker_settings"] == {1: {"broker.rack": "a"}, 2: {"broker.rack": "b"}}
+"""
+
+
+def test_the_plugin_merges_the_settings_of_each_broker(run, tmp_path):
+    (tmp_path / "test_plugin.py").write_text(CLUSTER_MARKER_TESTS)
+    assert "2 passed" in run("python", "-m", "pytest")
+
+
 @pytest.mark.long
 def test_the_plugin_works_under_xdist(run, tmp_path, monkeypatch):
     run("python", "-m", "pip", "install", "-q", "--no-deps", "--target=extra", "pytest-xdist==3.8.0", "execnet==2.1.1")
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "extra"))
     many = "\n@pytest.mark.parametrize('n', range(20))\ndef test_n(cordwood_broker, n): assert cordwood_broker.running"
     (tmp_path / "test_plugin.py").write_text(PLUGIN_TESTS + many)
-    (tmp_path / "conftest.py").write_text(EXAMPLES["conftest.py"])
+    for name in ("conftest.py", "records.py", "test_duplicates.py", "test_prepared.py"):
+        (tmp_path / name).write_text(EXAMPLES[name])
     output = run("python", "-m", "pytest", "-n3", code=1)
-    assert "1 failed, 22 passed, 1 error" in output
+    assert "1 failed, 26 passed, 1 error" in output
     assert "SIGTERM: stopping" in output
 
 
@@ -387,21 +410,21 @@ EXAMPLE_RUNS = [
     pytest.param(
         "test_orders.py test_restart.py test_failover.py conftest.py", "python -m pytest", "3 passed", id="pytest"
     ),
+    pytest.param("test_duplicates.py", "python -m pytest", "2 passed", id="faults"),
+    pytest.param("records.py test_storage.py test_prepared.py", "python -m pytest", "4 passed", id="storage"),
+    pytest.param("test_racks.py", "python -m pytest", "1 passed", id="racks"),
     pytest.param("example.py", "python example.py", "PartitionCount: 3", id="python"),
     pytest.param("example.sh", "bash example.sh", "two apples", id="shell"),
     pytest.param("orders.test.mjs", "node orders.test.mjs", "pass 1", id="node"),
     pytest.param("orders_test.go", "go test orders_test.go", "ok", id="go", marks=pytest.mark.long),
-    pytest.param("Orders.java", "java Orders.java", "[orders]", id="java", marks=pytest.mark.long),
 ]
 
 
 @pytest.mark.parametrize(("files", "command", "expected"), EXAMPLE_RUNS)
-def test_documented_example(files, command, expected, run, tmp_path, monkeypatch):
+def test_documented_example(files, command, expected, run, tmp_path):
     harness.skip_if(probes.why_no_programs(command.split()[0]))
     for name in files.split():
         (tmp_path / name).write_text(EXAMPLES[name])
-    if command.startswith("java"):
-        monkeypatch.setenv("CLASSPATH", f"{harness.kafka_libs()}/*")
     if command.startswith("node"):
         clients = os.environ.get("CORDWOOD_NODE", ROOT / "build/tools/node")
         (tmp_path / "node_modules").symlink_to(Path(clients, "node_modules"))
@@ -415,6 +438,9 @@ def test_every_documented_example_is_run():
 
 def test_users_code_is_type_checked(run, tmp_path):
     program = "import cordwood\nwith cordwood.Broker({'a': 1}) as broker:\n    port: str = broker.port\n"
+    program += "    with broker.delay(0.5, api='Fetch', count=None) as fault:\n        hits: int = fault.hits\n"
+    program += "    broker.disconnect(partition='0')\n"
     output = run("python", "-m", "mypy", "--strict", "--cache-dir=/dev/null", "-c", program, code=1)
     assert 'expression has type "int"' in output
-    assert "Found 1 error" in output
+    assert 'Argument "partition" to "disconnect"' in output
+    assert "Found 2 errors" in output
