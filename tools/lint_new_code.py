@@ -1,11 +1,13 @@
 #!/usr/bin/env python3
-"""Checks every C++ and Python file that tools/lint_exempt.txt does not list.
+"""Checks every C++, Python and Java file that is not exempt (tools/lint_exempt.txt, and EXEMPT in lint_java.py).
 
 C++: clang-format, and clang-tidy with clang's thread-safety analysis. Python: ruff, and mypy for files that are not
-tests. Run it with the Python of build/tools/venv, or through `./dev lint`. Exits with 1 if there are findings.
+tests. Java: google-java-format, and javac's warnings. Run it with the Python of build/tools/venv, or through
+`./dev lint`. Exits with 1 if there are findings.
 """
 
 import argparse
+import functools
 import hashlib
 import os
 import re
@@ -15,8 +17,10 @@ from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import lint_java
+
 ROOT = Path(__file__).resolve().parent.parent
-SOURCE_FOLDERS = ("src", "tests", "bench", "tools", "examples", "packaging", "python")
+SOURCE_FOLDERS = ("src", "tests", "bench", "tools", "examples", "packaging", "python", "java")
 EXEMPT_LIST = "tools/lint_exempt.txt"
 # SHA-256 of the first column of the list. Never update it: that would let the list grow.
 EXEMPT_CHECKSUM = "fcff2396174ca217a4055e8560336a10bde83e22963ba819c152ca5262cc0035"
@@ -43,8 +47,8 @@ def read_exemptions(root: Path) -> tuple[set[str], list[str]]:
 
 def new_files(root: Path, exempt: set[str]) -> list[str]:
     paths = (path for folder in SOURCE_FOLDERS for path in (root / folder).rglob("*"))
-    names = (str(path.relative_to(root)) for path in paths if path.suffix in (".h", ".cc", ".py"))
-    return sorted(name for name in names if name not in exempt and "/node_modules/" not in name)
+    names = (str(path.relative_to(root)) for path in paths if path.suffix in (".h", ".cc", ".py", ".java"))
+    return sorted(name for name in set(names) - exempt - lint_java.EXEMPT if "/node_modules/" not in name)
 
 
 def is_test(path: str) -> bool:
@@ -111,6 +115,10 @@ def check_python(root: Path, files: list[str]) -> list[str]:
     ]
 
 
+def check_java(root: Path, files: list[str]) -> list[str]:
+    return lint_java.check(functools.partial(run_on, root), files)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--build", type=Path, default=ROOT / "build/dev", help="a build with generated headers")
@@ -119,14 +127,17 @@ def main() -> int:
     exempt, findings = read_exemptions(ROOT)
     files = new_files(ROOT, exempt)
     python = [path for path in files if path.endswith(".py")]
-    cpp = [path for path in files if not path.endswith(".py")]
+    java = [path for path in files if path.endswith(".java")]
+    cpp = [path for path in files if path.endswith((".h", ".cc"))]
     if args.fix:
         findings += run_on(ROOT, ["clang-format-19", "-i"], cpp)
         findings += run_on(ROOT, [sys.executable, "-m", "ruff", "check", "--fix-only"], python)
         findings += run_on(ROOT, [sys.executable, "-m", "ruff", "format"], python)
+        findings += run_on(ROOT, lint_java.formatter("--replace"), java)
     else:
-        findings += check_python(ROOT, python) + check_cpp(ROOT, args.build.resolve(), cpp)
-    print("\n".join(findings) or f"lint: no findings in {len(cpp)} new C++ and {len(python)} new Python files")
+        findings += check_python(ROOT, python) + check_java(ROOT, java) + check_cpp(ROOT, args.build.resolve(), cpp)
+    checked = f"{len(cpp)} C++, {len(python)} Python and {len(java)} Java files"
+    print("\n".join(findings) or f"lint: no findings in {checked}")
     return 1 if findings else 0
 
 

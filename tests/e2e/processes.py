@@ -258,3 +258,16 @@ def _close_at_exit():
 
 
 os.environ.update(with_sanitizer_options(os.environ))  # For the commands that tests run directly.
+
+
+def processes_using(directory):
+    """Returns the ids of the processes that have a path below the directory in their arguments or environment."""
+    found = []
+    for process in Path("/proc").glob("[0-9]*"):
+        try:
+            text = (process / "cmdline").read_bytes() + (process / "environ").read_bytes()
+        except OSError:
+            continue
+        if os.fsencode(f"{directory}/") in text:
+            found.append(int(process.name))
+    return found

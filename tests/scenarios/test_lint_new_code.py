@@ -13,6 +13,7 @@ int read() {
   return counter;
 }
 """
+RAW_TYPE = "class A {\n  java.util.List list;\n}\n"
 
 
 @pytest.fixture
@@ -25,6 +26,8 @@ def tree(tmp_path):
 def findings_for(tree, path, text):
     (tree / path).parent.mkdir(parents=True, exist_ok=True)
     (tree / path).write_text(text)
+    if path.endswith(".java"):
+        return "\n".join(lint.check_java(tree, [path]))
     found = lint.check_python(tree, [path]) if path.endswith(".py") else lint.check_cpp(tree, tree, [path])
     return "\n".join(found)
 
@@ -40,6 +43,10 @@ def findings_for(tree, path, text):
         ("tests/test_a.py", "import os\n", "F401"),
         ("tools/a.py", "answer  = 42\n", "+answer = 42"),
         ("tools/a.py", "def same(a):\n    return a\n", "no-untyped-def"),
+        ("tests/A.java", "class A  {}\n", "./dev fmt would change"),
+        ("java/src/test/A.java", RAW_TYPE, "[rawtypes]"),
+        ("examples/spring-kafka/A.java", RAW_TYPE, "[rawtypes]"),
+        ("java/src/main/A.java", "public interface A {}\n", "no comment"),
     ],
 )
 def test_a_check_fails(tree, path, text, finding):
@@ -48,6 +55,10 @@ def test_a_check_fails(tree, path, text, finding):
 
 def test_tests_need_no_type_annotations(tree):
     assert findings_for(tree, "tests/test_a.py", "def same(a):\n    return a\n") == ""
+
+
+def test_clean_java_passes(tree):
+    assert findings_for(tree, "java/src/main/A.java", "/** A comment. */\npublic interface A {}\n") == ""
 
 
 def test_a_cached_pass_does_not_hide_a_later_finding(tree):
@@ -63,12 +74,13 @@ def test_the_exemptions_cannot_grow_but_can_move_and_shrink(tree):
     (tree / "tools").mkdir()
     (tree / "tools/moved.py").touch()
     (tree / "tools/added.py").touch()
+    (tree / "tools/Added.java").touch()
 
     def read(*lines):
         (tree / lint.EXEMPT_LIST).write_text("\n".join(lines))
         return lint.read_exemptions(tree)
 
     exempt, findings = read(rows[0].replace(" -", " tools/moved.py"), *rows[1:])
-    assert (lint.new_files(tree, exempt), findings) == (["tools/added.py"], [])
+    assert (lint.new_files(tree, exempt), findings) == (["tools/Added.java", "tools/added.py"], [])
     assert "cannot be exempted" in read(*rows, "tools/added.py")[1][0]
     assert "does not exist" in read(rows[0].replace(" -", " tools/missing.py"), *rows[1:])[1][0]

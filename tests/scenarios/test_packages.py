@@ -1,4 +1,4 @@
-"""The tarballs, the Debian packages and the wheel. `./dev test packages` runs the long tests on dist/."""
+"""The tarballs, the Debian packages, the wheel and the jar. `./dev test packages` runs the long tests on dist/."""
 
 import contextlib
 import gzip
@@ -36,12 +36,21 @@ from package_testing import (
 DEB = f"cordwood_{VERSION}_{DEBIAN_MACHINE}.deb"
 DEV_DEB = f"libcordwood-dev_{VERSION}_{DEBIAN_MACHINE}.deb"
 UNIT = "lib/systemd/system/cordwood.service"
+JAR = f"cordwood-{VERSION}.jar"
+JAVA_PROGRAM = """class Start {
+  public static void main(String[] arguments) {
+    try (var broker = io.cordwood.CordwoodBroker.builder().start()) {
+      System.out.println(broker.version());
+    }
+  }
+}
+"""
 
 
 @pytest.fixture(scope="module", params=SOURCES)
 def packages(request, tmp_path_factory):
     harness.skip_if(probes.why_no_programs("dpkg-deb", "dpkg-query"))
-    return packages_from(request.param, tmp_path_factory.mktemp("packages"), "tarball", "deb")
+    return packages_from(request.param, tmp_path_factory.mktemp("packages"), "tarball", "deb", "jar")
 
 
 @pytest.fixture(scope="module")
@@ -104,6 +113,26 @@ def test_notices_name_the_code_in_the_binary(tarball):
     assert "gtest" not in contents and "Boost Software License" in notices
     has_page = "CORDWOOD_PAGE:BOOL=ON" in (RELEASE_TREE / "CMakeCache.txt").read_text()
     assert not has_page or ("svelte" in contents and "uplot" in contents and "typescript" not in contents)
+
+
+def test_jar_has_the_binaries_and_notices_of_the_tarballs(packages, tmp_path):
+    with zipfile.ZipFile(packages / JAR) as jar:
+        platforms = re.findall(r"^io/cordwood/(linux-\w+)/cordwood$", "\n".join(jar.namelist()), re.MULTILINE)
+        assert f"linux-{MACHINE}" in platforms
+        for platform in platforms:
+            name = f"cordwood-{VERSION}-{platform}"
+            tarball = unpack(packages / f"{name}.tar.gz", tmp_path) / name
+            for folder, file in (("io/cordwood", "cordwood"), ("META-INF", "THIRD-PARTY-NOTICES.txt")):
+                assert jar.read(f"{folder}/{platform}/{file}") == (tarball / file).read_bytes()
+        assert jar.read("META-INF/LICENSE") == (ROOT / "LICENSE").read_bytes()
+    assert f"<version>{VERSION}</version>" in (packages / f"cordwood-{VERSION}.pom").read_text()
+    with zipfile.ZipFile(packages / f"cordwood-{VERSION}-sources.jar") as sources:
+        assert "io/cordwood/CordwoodBroker.java" in sources.namelist()
+
+
+def test_jar_starts_a_broker_without_another_library(packages, tmp_path):
+    (tmp_path / "Start.java").write_text(JAVA_PROGRAM)
+    assert output_of("java", "-cp", packages / JAR, tmp_path / "Start.java").startswith(VERSION)
 
 
 def test_binary_that_is_unfit_for_users_is_rejected(tmp_path):
@@ -212,7 +241,7 @@ def test_packages_are_reproducible(tmp_path):
 @pytest.mark.long
 def test_dist_has_no_path_of_this_machine():
     for package in (DIST / name for name in (DIST / "SHA256SUMS").read_text().split()[1::2]):
-        if package.suffix == ".whl":
+        if package.suffix in (".whl", ".jar"):
             with zipfile.ZipFile(package) as wheel:
                 content = b"".join(wheel.read(name) for name in wheel.namelist())
         elif package.suffix == ".deb":

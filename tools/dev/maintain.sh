@@ -1,7 +1,7 @@
 # Part of ./dev: linters, generated files and benchmarks.
 
 verb_lint() {
-  need_dev_build; need_unit_tests; need_linters; need_kafka; need_avro; need_junit
+  need_dev_build; need_unit_tests; need_linters; need_java_lint_libraries
   build_preset dev cordwood
   python3 tools/lint.py
   python3 tools/check_structure.py

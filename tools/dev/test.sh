@@ -56,7 +56,7 @@ test_everyday() {
 }
 
 test_ci() {
-  prepare_dev_tree; need_linters; need_clang; need_junit
+  prepare_dev_tree; need_linters; need_java_lint_libraries; need_clang; need_junit
   run_part promises dev 0
   run_part lint dev 0
   build_test_programs sanitized-units asan+ubsan fuzz_replay

@@ -161,6 +161,12 @@ need_junit() {
   fetch_jars CORDWOOD_JUNIT_LIBS junit tests/oracle/junit.xml copy "JUnit 5 and 6"
 }
 
+# The jars against which the linter compiles the Java code.
+need_java_lint_libraries() {
+  need_kafka; need_avro; need_junit
+  fetch_jars CORDWOOD_SPRING_API spring-api tools/spring_api.xml copy-dependencies "Spring's API"
+}
+
 need_java_formatter() {
   need_command javac default-jdk-headless
   fetch_jars CORDWOOD_JAVA_FORMATTER java-formatter tools/java_formatter.xml copy google-java-format

@@ -1,6 +1,5 @@
 package io.cordwood;
 
-
 import java.io.IOException;
 import java.net.URI;
 import java.nio.file.Files;
@@ -214,7 +213,7 @@ public class CordwoodBroker implements AutoCloseable {
   }
 
   /**
-   * Closes the active segment of each partition. Retention and compaction work on closed segments.
+   * Starts a new segment in each partition. Retention deletes whole segments.
    *
    * @param topic the topic
    */
@@ -223,7 +222,7 @@ public class CordwoodBroker implements AutoCloseable {
   }
 
   /**
-   * Closes the active segment of one partition.
+   * Starts a new segment in one partition.
    *
    * @param topic the topic
    * @param partition the partition
