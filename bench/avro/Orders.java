@@ -14,7 +14,8 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.*;
 
 /**
- * The Java side of decode.py. Usage: Orders ADDRESS SCHEMA_FILE SCHEMA_ID. Each line of input is a command:
+ * The Java side of decode.py. Usage: Orders ADDRESS SCHEMA_FILE SCHEMA_ID. Each line of input is a
+ * command:
  *
  * <pre>
  * produce TOPIC BYTES   writes orders with at least that many bytes of values, and prints their number
@@ -23,10 +24,16 @@ import org.apache.kafka.common.serialization.*;
  */
 public final class Orders {
   private static final int FRAMING_BYTES = 5;
-  private static final List<String> NAMES = List.of("Ada Lovelace", "Jürgen Müller", "Mei Tanaka", "Chinedu Okafor");
-  private static final List<String> CITIES = List.of("Zürich", "New York", "São Paulo", "Lagos", "Osaka", "Oslo");
+  private static final List<String> NAMES =
+      List.of("Ada Lovelace", "Jürgen Müller", "Mei Tanaka", "Chinedu Okafor");
+  private static final List<String> CITIES =
+      List.of("Zürich", "New York", "São Paulo", "Lagos", "Osaka", "Oslo");
   private static final List<String> TITLES =
-      List.of("Splitting axe, 80 cm", "Birch logs, kiln-dried", "Work gloves", "Moisture meter with two pins");
+      List.of(
+          "Splitting axe, 80 cm",
+          "Birch logs, kiln-dried",
+          "Work gloves",
+          "Moisture meter with two pins");
 
   private final String address;
   private final Schema schema;
@@ -45,7 +52,10 @@ public final class Orders {
     for (String line; (line = input.readLine()) != null; ) {
       String[] words = line.split(" ");
       long number = Long.parseLong(words[2]);
-      System.out.println(words[0].equals("produce") ? orders.produce(words[1], number) : orders.count(words[1], number));
+      System.out.println(
+          words[0].equals("produce")
+              ? orders.produce(words[1], number)
+              : orders.count(words[1], number));
     }
   }
 
@@ -56,7 +66,8 @@ public final class Orders {
     var encoder = EncoderFactory.get().binaryEncoder(out, null);
     Map<String, Object> settings = Map.of("bootstrap.servers", address);
     long count = 0;
-    try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new ByteArraySerializer())) {
+    try (var producer =
+        new KafkaProducer<>(settings, new StringSerializer(), new ByteArraySerializer())) {
       for (long written = 0; written < bytes; written += out.size()) {
         GenericRecord order = order(count++);
         out.reset();
@@ -69,13 +80,20 @@ public final class Orders {
     return Long.toString(count);
   }
 
-  /** Favours Java: it uses Avro's fast reader, reuses the record and the decoder, and converts no logical types. */
+  /**
+   * Favours Java: it uses Avro's fast reader, reuses the record and the decoder, and converts no
+   * logical types.
+   */
   private String count(String topic, long customer) throws IOException {
     var system = (OperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
-    var reader = new GenericDatumReader<GenericRecord>(schema, schema, new GenericData().setFastReaderEnabled(true));
+    var reader =
+        new GenericDatumReader<GenericRecord>(
+            schema, schema, new GenericData().setFastReaderEnabled(true));
     var partitions = List.of(new TopicPartition(topic, 0));
-    Map<String, Object> settings = Map.of("bootstrap.servers", address, "auto.offset.reset", "earliest");
-    try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+    Map<String, Object> settings =
+        Map.of("bootstrap.servers", address, "auto.offset.reset", "earliest");
+    try (var consumer =
+        new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
       consumer.assign(partitions);
       long end = consumer.endOffsets(partitions).get(partitions.get(0));
       long matches = 0;
@@ -85,7 +103,9 @@ public final class Orders {
       while (consumer.position(partitions.get(0)) < end) {
         for (var record : consumer.poll(Duration.ofSeconds(1))) {
           byte[] value = record.value();
-          decoder = DecoderFactory.get().binaryDecoder(value, FRAMING_BYTES, value.length - FRAMING_BYTES, decoder);
+          decoder =
+              DecoderFactory.get()
+                  .binaryDecoder(value, FRAMING_BYTES, value.length - FRAMING_BYTES, decoder);
           order = reader.read(order, decoder);
           if ((Long) ((GenericRecord) order.get("customer")).get("id") == customer) matches++;
         }
@@ -99,15 +119,29 @@ public final class Orders {
     var lines = new ArrayList<GenericRecord>();
     for (int i = random.nextInt(5); i >= 0; i--) {
       var price = ByteBuffer.wrap(BigInteger.valueOf(random.nextInt(50_000)).toByteArray());
-      lines.add(record(schema.getField("lines").schema().getElementType(), "SKU-" + random.nextInt(1_000_000),
-          pick(TITLES), 1 + random.nextInt(9), price, random.nextBoolean() ? random.nextDouble(20) : null));
+      lines.add(
+          record(
+              schema.getField("lines").schema().getElementType(),
+              "SKU-" + random.nextInt(1_000_000),
+              pick(TITLES),
+              1 + random.nextInt(9),
+              price,
+              random.nextBoolean() ? random.nextDouble(20) : null));
     }
     long customer = random.nextInt(10_000);
-    return record(schema, new UUID(random.nextLong(), random.nextLong()).toString(), 1_760_000_000_000L + number * 7,
-        new GenericData.EnumSymbol(status, pick(status.getEnumSymbols())), lines,
+    return record(
+        schema,
+        new UUID(random.nextLong(), random.nextLong()).toString(),
+        1_760_000_000_000L + number * 7,
+        new GenericData.EnumSymbol(status, pick(status.getEnumSymbols())),
+        lines,
         random.nextInt(5) == 0 ? "WINTER-" + random.nextInt(100) : null,
         Map.of("channel", random.nextBoolean() ? "web" : "app", "warehouse", pick(CITIES)),
-        record(schema.getField("customer").schema(), pick(NAMES), "customer" + customer + "@example.com", pick(CITIES),
+        record(
+            schema.getField("customer").schema(),
+            pick(NAMES),
+            "customer" + customer + "@example.com",
+            pick(CITIES),
             customer));
   }
 

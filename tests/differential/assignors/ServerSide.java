@@ -1,4 +1,5 @@
-// Runs the server-side assignors of Apache Kafka, and RE2/J. server_side.py describes the input and output.
+// Runs the server-side assignors of Apache Kafka, and RE2/J. server_side.py describes the input and
+// output.
 import com.google.re2j.Pattern;
 import com.google.re2j.PatternSyntaxException;
 import java.io.BufferedReader;
@@ -46,26 +47,39 @@ public class ServerSide implements SubscribedTopicDescriber {
 
   void addMember(String id, String instance, String subscription, String target) {
     Set<Uuid> subscribed = new LinkedHashSet<>();
-    for (String index : items(subscription, ",")) subscribed.add(topics.get(Integer.parseInt(index)));
+    for (String index : items(subscription, ","))
+      subscribed.add(topics.get(Integer.parseInt(index)));
     // The coordinator builds each target from its record, which fixes the order of the hash tables.
     var record = new ConsumerGroupTargetAssignmentMemberValue();
     for (String entry : items(target, ";")) {
       Uuid topic = Uuid.fromString(entry.split(":")[0]);
-      List<Integer> partitions = items(entry.split(":")[1], ",").stream().map(Integer::valueOf).toList();
-      record.topicPartitions().add(
-          new ConsumerGroupTargetAssignmentMemberValue.TopicPartition().setTopicId(topic).setPartitions(partitions));
-      for (int partition : partitions) owners.computeIfAbsent(topic, key -> new HashMap<>()).put(partition, id);
+      List<Integer> partitions =
+          items(entry.split(":")[1], ",").stream().map(Integer::valueOf).toList();
+      record
+          .topicPartitions()
+          .add(
+              new ConsumerGroupTargetAssignmentMemberValue.TopicPartition()
+                  .setTopicId(topic)
+                  .setPartitions(partitions));
+      for (int partition : partitions)
+        owners.computeIfAbsent(topic, key -> new HashMap<>()).put(partition, id);
     }
-    members.put(id, new MemberSubscriptionAndAssignmentImpl(
-        Optional.empty(), items(instance, ",").stream().findAny(), subscribed, Assignment.fromRecord(record)));
+    members.put(
+        id,
+        new MemberSubscriptionAndAssignmentImpl(
+            Optional.empty(),
+            items(instance, ",").stream().findAny(),
+            subscribed,
+            Assignment.fromRecord(record)));
   }
 
   String assign(String name, String type) {
-    PartitionAssignor assignor = switch (name) {
-      case "range" -> new RangeAssignor();
-      case "simple" -> new SimpleAssignor();
-      default -> new UniformAssignor();
-    };
+    PartitionAssignor assignor =
+        switch (name) {
+          case "range" -> new RangeAssignor();
+          case "simple" -> new SimpleAssignor();
+          default -> new UniformAssignor();
+        };
     Map<String, MemberSubscriptionAndAssignmentImpl> hashed = new HashMap<>();
     members.forEach(hashed::put);
     var spec = new GroupSpecImpl(hashed, SubscriptionType.valueOf(type.toUpperCase()), owners);
@@ -74,7 +88,9 @@ public class ServerSide implements SubscribedTopicDescriber {
     for (String member : members.keySet()) {
       line.append(member).append('=');
       for (int topic = 0; topic < topics.size() && result.containsKey(member); ++topic) {
-        for (int partition : new TreeSet<>(result.get(member).partitions().getOrDefault(topics.get(topic), Set.of()))) {
+        for (int partition :
+            new TreeSet<>(
+                result.get(member).partitions().getOrDefault(topics.get(topic), Set.of()))) {
           line.append(topic).append(':').append(partition).append(' ');
         }
       }
@@ -96,10 +112,11 @@ public class ServerSide implements SubscribedTopicDescriber {
   }
 
   public static void main(String[] args) throws Exception {
-    BufferedReader in = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+    BufferedReader in =
+        new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
     PrintWriter out = new PrintWriter(System.out, false, StandardCharsets.UTF_8);
     ServerSide group = new ServerSide();
-    for (String line; (line = in.readLine()) != null;) {
+    for (String line; (line = in.readLine()) != null; ) {
       String[] words = line.split(" ", -1);
       switch (words[0]) {
         case "topic" -> {

@@ -16,8 +16,9 @@ import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.serialization.StringSerializer;
 
 /**
- * Two roles of history_clients.py with Kafka's Java client: HistoryWriter ADDRESSES NAME JOURNAL writer|appender.
- * Unlike librdkafka, this client uses version 2 of the transaction protocol (KIP-890).
+ * Two roles of history_clients.py with Kafka's Java client: HistoryWriter ADDRESSES NAME JOURNAL
+ * writer|appender. Unlike librdkafka, this client uses version 2 of the transaction protocol
+ * (KIP-890).
  */
 public class HistoryWriter {
   private static final Map<String, Integer> PARTITIONS = Map.of("events", 4, "latest", 2);
@@ -29,10 +30,13 @@ public class HistoryWriter {
   public static void main(String[] args) throws Exception {
     journal = new FileOutputStream(args[2], true);
     var finished = new CompletableFuture<Integer>();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> {
-      stopping = true;
-      Runtime.getRuntime().halt(finished.join());
-    }));
+    Runtime.getRuntime()
+        .addShutdownHook(
+            new Thread(
+                () -> {
+                  stopping = true;
+                  Runtime.getRuntime().halt(finished.join());
+                }));
     try {
       if (args[3].equals("appender")) append(args[0], args[1]);
       else write(args[0], args[1]);
@@ -47,25 +51,45 @@ public class HistoryWriter {
 
   /** Has up to five requests in flight, and retries each until it is acknowledged. */
   private static void append(String addresses, String id) throws InterruptedException {
-    Map<String, Object> settings = Map.of(
-        "bootstrap.servers", addresses, "request.timeout.ms", 4000, "delivery.timeout.ms", Integer.MAX_VALUE,
-        "max.block.ms", Integer.MAX_VALUE, "metadata.max.age.ms", 1000, "linger.ms", 0, "retry.backoff.ms", 20,
-        "retry.backoff.max.ms", 200, "reconnect.backoff.max.ms", 200);
-    try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+    Map<String, Object> settings =
+        Map.of(
+            "bootstrap.servers",
+            addresses,
+            "request.timeout.ms",
+            4000,
+            "delivery.timeout.ms",
+            Integer.MAX_VALUE,
+            "max.block.ms",
+            Integer.MAX_VALUE,
+            "metadata.max.age.ms",
+            1000,
+            "linger.ms",
+            0,
+            "retry.backoff.ms",
+            20,
+            "retry.backoff.max.ms",
+            200,
+            "reconnect.backoff.max.ms",
+            200);
+    try (var producer =
+        new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
       while (!stopping) {
         for (int count = 1 + random.nextInt(8); count > 0; count--) {
           String name = id + "-" + UUID.randomUUID();
           var record = new ProducerRecord<>("plain", random.nextInt(PLAIN_PARTITIONS), "key", name);
           note("[\"begin\", \"%s\", [%s]]", name, json(record));
           note("[\"outcome\", \"%s\", \"unknown\"]", name);
-          producer.send(record, (metadata, error) -> {
-            if (error != null) {
-              note("[\"error\", \"java: %s\"]", error.getClass().getSimpleName());
-              return;
-            }
-            if (metadata.hasOffset()) note("[\"acknowledged\", \"%s\", %d]", name, metadata.offset());
-            note("[\"outcome\", \"%s\", \"committed\"]", name);
-          });
+          producer.send(
+              record,
+              (metadata, error) -> {
+                if (error != null) {
+                  note("[\"error\", \"java: %s\"]", error.getClass().getSimpleName());
+                  return;
+                }
+                if (metadata.hasOffset())
+                  note("[\"acknowledged\", \"%s\", %d]", name, metadata.offset());
+                note("[\"outcome\", \"%s\", \"committed\"]", name);
+              });
         }
         Thread.sleep(random.nextBoolean() ? 1 : 100);
       }
@@ -73,10 +97,28 @@ public class HistoryWriter {
   }
 
   private static void write(String addresses, String id) throws InterruptedException {
-    Map<String, Object> settings = Map.of(
-        "bootstrap.servers", addresses, "transactional.id", id, "transaction.timeout.ms", 10000,
-        "request.timeout.ms", 4000, "delivery.timeout.ms", 10000, "metadata.max.age.ms", 1000, "linger.ms", 0,
-        "retry.backoff.ms", 20, "retry.backoff.max.ms", 200, "reconnect.backoff.max.ms", 200);
+    Map<String, Object> settings =
+        Map.of(
+            "bootstrap.servers",
+            addresses,
+            "transactional.id",
+            id,
+            "transaction.timeout.ms",
+            10000,
+            "request.timeout.ms",
+            4000,
+            "delivery.timeout.ms",
+            10000,
+            "metadata.max.age.ms",
+            1000,
+            "linger.ms",
+            0,
+            "retry.backoff.ms",
+            20,
+            "retry.backoff.max.ms",
+            200,
+            "reconnect.backoff.max.ms",
+            200);
     while (!stopping) {
       var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
       try {
@@ -90,21 +132,27 @@ public class HistoryWriter {
     }
   }
 
-  private static void transact(KafkaProducer<String, String> producer, String name) throws InterruptedException {
+  private static void transact(KafkaProducer<String, String> producer, String name)
+      throws InterruptedException {
     List<ProducerRecord<String, String>> records = new ArrayList<>();
     for (int index = 0, count = 1 + random.nextInt(8); index < count; index++) {
       String topic = random.nextBoolean() ? "events" : "latest";
       int partition = random.nextInt(PARTITIONS.get(topic));
-      records.add(new ProducerRecord<>(topic, partition, "key" + random.nextInt(10), name + "/" + index));
+      records.add(
+          new ProducerRecord<>(topic, partition, "key" + random.nextInt(10), name + "/" + index));
     }
-    note("[\"begin\", \"%s\", [%s]]", name, records.stream().map(HistoryWriter::json).collect(Collectors.joining(",")));
+    note(
+        "[\"begin\", \"%s\", [%s]]",
+        name, records.stream().map(HistoryWriter::json).collect(Collectors.joining(",")));
     producer.beginTransaction();
     for (var record : records) {
-      producer.send(record, (metadata, error) -> {
-        if (error == null && metadata.hasOffset()) {
-          note("[\"acknowledged\", \"%s\", %d]", record.value(), metadata.offset());
-        }
-      });
+      producer.send(
+          record,
+          (metadata, error) -> {
+            if (error == null && metadata.hasOffset()) {
+              note("[\"acknowledged\", \"%s\", %d]", record.value(), metadata.offset());
+            }
+          });
     }
     producer.flush();
     Thread.sleep(random.nextInt(10));
@@ -129,7 +177,8 @@ public class HistoryWriter {
   }
 
   private static String json(ProducerRecord<String, String> record) {
-    return String.format("{\"topic\": \"%s\", \"partition\": %d, \"key\": \"%s\", \"value\": \"%s\"}",
+    return String.format(
+        "{\"topic\": \"%s\", \"partition\": %d, \"key\": \"%s\", \"value\": \"%s\"}",
         record.topic(), record.partition(), record.key(), record.value());
   }
 
