@@ -13,6 +13,7 @@
 #   bench/run.sh security [OPTIONS]          the cost of ACLs, over the network
 #   bench/run.sh sharing [OPTIONS]           the locks and cache lines that event loops share
 #   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
+#   bench/run.sh junit [OPTIONS]             starting and stopping a broker from JUnit, beside Spring's embedded Kafka
 # CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars, and CORDWOOD_AVRO_LIBS that of Apache Avro's.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
@@ -48,7 +49,7 @@ case ${1:-} in
     ninja -C build/bench bench/sharing_trace >/dev/null
     exec python3 bench/sharing/analyze.py "${@:2}"
     ;;
-  inspector | fixture | sizing | metadata | decode)
+  inspector | fixture | junit | sizing | metadata | decode)
     ninja -C build/bench cordwood >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1.py" "${@:2}"
     ;;
