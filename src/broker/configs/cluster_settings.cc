@@ -192,6 +192,8 @@ Result<void> finish_cluster_config(Config& config, Logger& logger) {
   for (const char* key : {"security.inter.broker.protocol", "inter.broker.listener.name"}) {
     if (const auto name = given_value(config, key)) config.inter_broker_listener_name = to_ascii_upper(name->text);
   }
+  // The brokers of a local cluster become members only after their settings have been read.
+  choose_replica_selector(config, logger);
   if (!config.is_cluster_member) return {};
   if (std::ranges::count(config.controllers, std::optional(config.node_id), &ControllerAddress::id) > 0) {
     return Error{Errc::invalid, fmt::format("node.id={} is the id of a controller in controller.quorum.voters; a "
@@ -200,7 +202,6 @@ Result<void> finish_cluster_config(Config& config, Logger& logger) {
   }
   TRY(check_advertised_hosts(config));
   TRY(check_inter_broker_listener(config, logger));
-  choose_replica_selector(config, logger);
   set_metadata_topic_defaults(config, /*replication_factor=*/3, /*min_isr=*/2);
   return check_cluster_intervals(config);
 }
