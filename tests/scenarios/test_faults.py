@@ -45,9 +45,7 @@ def node():
         yield broker
 
 
-@pytest.mark.parametrize(
-    ("action", "written"), [("disconnect", [b"first"]), ("drop_response", [b"first", b"second"])]
-)
+@pytest.mark.parametrize(("action", "written"), [("disconnect", [b"first"]), ("drop_response", [b"first", b"second"])])
 def test_a_closed_connection_gets_earlier_responses_and_applies_no_later_request(node, action, written):
     node.delay(0, api="Produce")  # Lets the first request pass.
     fault = getattr(node, action)(api="Produce")
@@ -126,6 +124,8 @@ def test_share_requests_match_their_session_by_topic_name():
 
     with start(topics={"t": 2}) as broker, wire.Connection(broker.port) as connection:
         topic_id = wire.only(connection.call("Metadata", 12, topics=[{"name": "t"}]), "topics")["topic_id"]
+        updates = [{"feature": "share.version", "max_version_level": 1}]
+        assert connection.call("UpdateFeatures", 2, feature_updates=updates)["error_code"] == 0
         member = {"group_id": "g", "member_id": "m"}
         limits = {"max_records": 10, "batch_size": 10}
 
@@ -141,7 +141,9 @@ def test_share_requests_match_their_session_by_topic_name():
         fault = broker.return_error("NETWORK_EXCEPTION", topic="t", partition=1, count=3)
         assert failed(fetch(1)) == [1]
         assert failed(fetch(2, acknowledged), "acknowledge_error_code") == [1]
-        assert failed(connection.call("ShareAcknowledge", 1, **member, share_session_epoch=3, topics=acknowledged)) == [1]
+        assert failed(connection.call("ShareAcknowledge", 1, **member, share_session_epoch=3, topics=acknowledged)) == [
+            1
+        ]
         assert failed(fetch(4)) == []
         assert fault.hits == 3
 
@@ -267,7 +269,9 @@ def test_a_retried_error_or_disconnect_writes_no_duplicate(system):
     faults = [broker.return_error("NOT_LEADER_OR_FOLLOWER", api="Produce"), broker.disconnect(api="Produce")]
     client("send", "retried", "retried", 0, "a")
     client("send", "retried", "retried", 0, "end")
-    faults += [broker.return_error("NOT_LEADER_OR_FOLLOWER", api=api, topic="retried") for api in ("ListOffsets", "Fetch")]
+    faults += [
+        broker.return_error("NOT_LEADER_OR_FOLLOWER", api=api, topic="retried") for api in ("ListOffsets", "Fetch")
+    ]
     assert client("read", "retried", "end") == ["a", "end"]
     assert [fault.hits for fault in faults] == [1, 1, 1, 1]
 

@@ -231,6 +231,27 @@ TEST_F(FaultStageTest, ProduceWritesExactlyThePartitionsWithoutAnError) {
   EXPECT_EQ(rule->state().hits, 1);
 }
 
+TEST_F(FaultStageTest, NoBatchOvertakesAFailedFirstBatch) {
+  const auto send = [this](std::int32_t partition, std::int32_t sequence) {
+    record::BatchBuilder builder{
+        record::BatchOptions{.producer_id = 7, .producer_epoch = 0, .base_sequence = sequence}};
+    builder.add(broker_.clock().now(), {}, as_bytes("value"));
+    const ByteVector batch = builder.build();
+    const ProduceRequest request{
+        .acks = 1,
+        .topic_data = {{.topic_id = broker_.topic_id("a"), .partition_data = {{partition, Records{batch, {}}}}}}};
+    return broker_.call<ProduceResponse>(request, 13)->responses.at(0).partition_responses.at(0).error_code;
+  };
+  const auto rule = fail({});
+  EXPECT_EQ(send(0, 0), kInjected);
+  EXPECT_EQ(send(0, 1), kInjected);
+  EXPECT_EQ(send(1, 0), kNone);
+  EXPECT_EQ(send(1, 1), kNone);
+  EXPECT_EQ(send(0, 0), kNone);
+  EXPECT_EQ(send(0, 1), kNone);
+  EXPECT_EQ(rule->state().hits, 1);
+}
+
 TEST_F(FaultStageTest, AnErrorWithoutAcksClosesTheConnection) {
   fail({.topic = "b"});
   EXPECT_EQ(produce(0).outcome().kind, TestOutcome::Kind::closed);
