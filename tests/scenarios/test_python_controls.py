@@ -167,7 +167,7 @@ def test_a_binary_without_the_control_api_fails_only_for_its_calls(tmp_path):
 
 def test_storage_tasks_take_one_partition_or_all(monkeypatch):
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:1")
-    with new(settings={"log.retention.ms": 0, "log.initial.task.delay.ms": 3_600_000}) as broker:
+    with new(settings={"log.retention.ms": 1, "log.initial.task.delay.ms": 3_600_000}) as broker:
         assert [produce(broker, partition=partition) for partition in (0, 1)] == [0, 0]
         broker.roll("orders", 0)
         assert [len(list(broker.data_dir.glob(f"orders-{partition}/*.log"))) for partition in (0, 1)] == [2, 1]

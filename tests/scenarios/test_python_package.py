@@ -21,6 +21,7 @@ from urllib.parse import urlsplit
 import harness
 import probes
 import pytest
+from processes import processes_using
 
 ROOT = Path(harness.ROOT)
 sys.path.insert(0, str(ROOT / "python"))
@@ -29,19 +30,6 @@ from cordwood import Broker, BrokerError  # noqa: E402
 PAGE = (ROOT / "docs/guide/testing.md").read_text()
 # Each example starts with a comment that names its file.
 EXAMPLES = {name: code for code, name in re.findall(r"```\w+\n((?:#|//) (\S+)\n.*?)```", PAGE, re.DOTALL)}
-
-
-def processes_using(directory):
-    """The processes that have the directory in their arguments, or a directory below it as their TMPDIR."""
-    found = []
-    for process in Path("/proc").glob("[0-9]*"):
-        try:
-            text = (process / "cmdline").read_bytes() + (process / "environ").read_bytes()
-        except OSError:
-            continue
-        if os.fsencode(f"{directory}/") in text:
-            found.append(int(process.name))
-    return found
 
 
 @pytest.fixture(autouse=True)
