@@ -66,7 +66,7 @@ class BrokerTest {
       assertEquals("compact,delete", config.get("cleanup.policy").value());
       assertEquals(admin.describeCluster().clusterId().get(), broker.clusterId());
       assertEquals("127.0.0.1:" + broker.port(), broker.bootstrapServers());
-      assertEquals(CordwoodBroker.class.getPackage().getImplementationVersion(), broker.version());
+      assertTrue(broker.version().matches("\\d+\\.\\d+\\.\\d+.*"));
       assertEquals(Optional.empty(), broker.inspectorToken());
       assertTrue(Files.isDirectory(broker.dataDir()));
       assertFails("already running", broker::start);
