@@ -29,7 +29,7 @@ from broker_process import BrokerProcess, environment
 from inspector_http import Inspector
 
 ROOT = Path(harness.ROOT)
-FOLDERS = [".ci", "bench", "cmake", "docs", "examples", "packaging", "python", "src", "tests", "tools", "web"]
+FOLDERS = [".ci", "bench", "cmake", "docs", "examples", "java", "packaging", "python", "src", "tests", "tools", "web"]
 NAMESPACE = ["unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--fork", "--kill-child"]
 LOOPBACK_UP = 'import fcntl, socket, struct; fcntl.ioctl(socket.socket(), 0x8914, struct.pack("16sH22x", b"lo", 1))'
 # A background job truncates its output file at some later time, so stop_broker removes the previous broker's line.

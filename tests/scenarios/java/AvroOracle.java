@@ -165,8 +165,8 @@ public final class AvroOracle {
         new GenericDatumReader<Object>(schema, schema, model) {
           @Override
           protected Object newMap(Object old, int size) {
-            return new LinkedHashMap<>(); // keeps the order, so that encoding again gives the same
-                                          // bytes
+            // Keeps the order, so that encoding again gives the same bytes.
+            return new LinkedHashMap<>();
           }
         };
     return reader.read(null, DecoderFactory.get().binaryDecoder(payload, null));
