@@ -20,6 +20,7 @@ import org.apache.kafka.clients.admin.GroupListing;
 import org.apache.kafka.clients.admin.ListTopicsOptions;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.admin.RecordsToDelete;
+import org.apache.kafka.clients.admin.RemoveMembersFromConsumerGroupOptions;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
@@ -92,15 +93,30 @@ class ClusterSteps {
         List<String> groups = new ArrayList<>();
         for (GroupListing group : admin.listGroups().all().get()) groups.add(group.groupId());
         for (String group : groups) {
-            try {
-                admin.deleteConsumerGroups(List.of(group)).all().get();
-            } catch (ExecutionException e) {
-                // A member of a killed tool has not timed out yet: the group stays.
-            }
+            if (!deleteGroup(admin, group) && removeMembers(admin, group)) deleteGroup(admin, group);
         }
         Set<String> topics = admin.listTopics(new ListTopicsOptions().listInternal(false)).names().get();
         admin.deleteTopics(topics).all().get();
         while (!admin.listTopics(new ListTopicsOptions().listInternal(false)).names().get().isEmpty()) Thread.sleep(20);
+    }
+
+    private static boolean deleteGroup(Admin admin, String group) throws InterruptedException {
+        try {
+            admin.deleteConsumerGroups(List.of(group)).all().get();
+            return true;
+        } catch (ExecutionException e) {
+            return false;
+        }
+    }
+
+    // Static members and the members of killed tools would otherwise expire in a later file, at another moment on each side.
+    private static boolean removeMembers(Admin admin, String group) throws InterruptedException {
+        try {
+            admin.removeMembersFromConsumerGroup(group, new RemoveMembersFromConsumerGroupOptions()).all().get();
+            return true;
+        } catch (ExecutionException e) {
+            return false;  // The members of share and streams groups cannot be removed.
+        }
     }
 
     private static void topic(String server, JsonNode step) throws Exception {
