@@ -56,7 +56,7 @@ TEST(ClusterSettings, WarnsAboutALoopbackAddressAndAnUnknownSelector) {
   MemoryLogger logger;
   ASSERT_TRUE(member_with(
       {{"controller.quorum.bootstrap.servers", "kafka.example:9093"}, {"replica.selector.class", "Mine"}}, logger));
-  EXPECT_THAT(logger.lines(), ElementsAre(HasSubstr("advertises 127.0.0.1:9092"), HasSubstr("=Mine has no effect")));
+  EXPECT_THAT(logger.lines(), ElementsAre(HasSubstr("=Mine has no effect"), HasSubstr("advertises 127.0.0.1:9092")));
 }
 
 TEST(ClusterSettings, RejectsWhatCannotJoin) {
