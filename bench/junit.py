@@ -6,7 +6,7 @@ take turns in one warmed JVM, and then in a new JVM for each run. CORDWOOD_BINAR
 """
 
 import argparse
-import shutil
+import os
 import statistics
 import subprocess
 import sys
@@ -18,8 +18,8 @@ ROOT = Path(__file__).resolve().parent.parent
 sys.path.append(str(ROOT / "tests/e2e"))
 import harness  # noqa: E402
 
-SOURCES = ROOT / "bench/junit"
-LIBS = ROOT / "build/tools/spring-libs"
+SOURCE = ROOT / "bench/junit/StartAndStop.java"
+LIBS = Path(os.environ.get("CORDWOOD_SPRING_LIBS", ROOT / "build/tools/spring-libs"))
 CORDWOOD, SPRING = "cordwood", "spring"
 CORDWOOD_RUNS_PER_ROUND = 10
 RATIO_AIM = 20
@@ -39,16 +39,6 @@ def output_of(*command: str | Path) -> str:
     return done.stdout
 
 
-def fetch_libraries() -> None:
-    pom, marker = SOURCES / "pom.xml", LIBS / ".complete"
-    if marker.exists() and marker.read_bytes() == pom.read_bytes():
-        return
-    print(f"fetching Spring's embedded Kafka from Maven into {LIBS}", file=sys.stderr)
-    shutil.rmtree(LIBS, ignore_errors=True)
-    output_of("mvn", "-q", "-B", "-f", pom, "dependency:copy-dependencies", f"-DoutputDirectory={LIBS}")
-    shutil.copyfile(pom, marker)
-
-
 class JavaSide:
     """StartAndStop.java, compiled in `folder` against a jar with the binary under test."""
 
@@ -58,14 +48,13 @@ class JavaSide:
         output_of("strip", "-o", binary, harness.binary())
         jar = output_of(sys.executable, ROOT / "packaging/jar.py", "--binary", binary, "--out", folder).splitlines()[0]
         class_path = f"{folder}:{jar}:{LIBS}/*"
-        options = ["-proc:none", "-Xlint:all,-path", "-Werror"]
-        output_of("javac", *options, "-cp", class_path, "-d", folder, SOURCES / "StartAndStop.java")
+        output_of("javac", "-proc:none", "-cp", class_path, "-d", folder, SOURCE)
         self._command = ["java", f"-Djava.io.tmpdir={folder}", "-cp", class_path, "StartAndStop"]
-        self.kafka_version = ""
 
     def run_in_new_jvm(self, sides: list[str]) -> list[Run]:
-        *lines, self.kafka_version = output_of(*self._command, *sides).splitlines()
-        times = ([int(nanoseconds) / 1e6 for nanoseconds in line.split()] for line in lines)
+        # Kafka prints lines of its own.
+        lines = [line for line in output_of(*self._command, *sides).splitlines() if line.startswith("times ")]
+        times = ([int(nanoseconds) / 1e6 for nanoseconds in line.split()[1:]] for line in lines)
         return [Run(side, *three) for side, three in zip(sides, times, strict=True)]
 
 
@@ -73,7 +62,8 @@ def spread(times: list[float]) -> str:
     return f"{statistics.median(times):,.1f} ({min(times):,.1f} to {max(times):,.1f})"
 
 
-def report(title: str, runs: list[Run], kafka_version: str) -> None:
+def report(title: str, runs: list[Run]) -> None:
+    kafka_version = next(LIBS.glob("kafka_*.jar")).stem.partition("-")[2]
     sides = [[run for run in runs if run.side == side] for side in (CORDWOOD, SPRING)]
     ours, theirs = f"Cordwood, {len(sides[0])} runs", f"embedded Kafka {kafka_version}, {len(sides[1])} runs"
     print(f"\n{f'{title}, ms':<28}{ours:<32}{theirs:<36}times better")
@@ -100,15 +90,16 @@ def main() -> None:
     if args.warm_up < 0:
         parser.error("--warm-up must not be negative")
     rounds, warm_up = (1, 0) if args.smoke else (args.rounds, args.warm_up)
-    fetch_libraries()
+    if not LIBS.is_dir():
+        parser.error(f"{LIBS} does not exist; ./dev bench junit fetches the jars")
     with tempfile.TemporaryDirectory(prefix="cordwood-junit-") as folder:
         java = JavaSide(Path(folder))
         one_round = [CORDWOOD] * CORDWOOD_RUNS_PER_ROUND + [SPRING]
         warmed = java.run_in_new_jvm(one_round * (warm_up + rounds))[len(one_round) * warm_up :]
-        report("in a warmed JVM", warmed, java.kafka_version)
+        report("in a warmed JVM", warmed)
         print(f"The aim for all three is at least {RATIO_AIM} times.")
         first = [run for side in [CORDWOOD, SPRING] * rounds for run in java.run_in_new_jvm([side])]
-        report("the first in a new JVM", first, java.kafka_version)
+        report("the first in a new JVM", first)
 
 
 if __name__ == "__main__":

@@ -7,7 +7,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
-import org.apache.kafka.common.utils.AppInfoParser;
 import org.junit.jupiter.api.Assertions;
 import org.junit.jupiter.api.Test;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
@@ -22,8 +21,8 @@ import org.springframework.kafka.test.context.EmbeddedKafka;
 /**
  * The Java side of bench/junit.py. Each argument, "cordwood" or "spring", runs one test class.
  *
- * <p>For each, it prints a line with three times in nanoseconds: until the test method begins, for
- * the client's request, and until JUnit has finished. The last line is Kafka's version.
+ * <p>For each, it prints "times" and three durations in nanoseconds: until the test method begins,
+ * for the client's request, and until JUnit has finished.
  */
 public final class StartAndStop {
   private static final String TOPIC = "orders";
@@ -101,7 +100,12 @@ public final class StartAndStop {
       listener.getSummary().printFailuresTo(new PrintWriter(System.err, true));
       System.exit(1);
     }
-    return (testBegan - began) + " " + (testEnded - testBegan) + " " + (ended - testEnded);
+    return "times "
+        + (testBegan - began)
+        + " "
+        + (testEnded - testBegan)
+        + " "
+        + (ended - testEnded);
   }
 
   public static void main(String[] sides) {
@@ -112,7 +116,6 @@ public final class StartAndStop {
       System.out.println(
           run(launcher, side.equals("cordwood") ? WithCordwood.class : WithSpring.class));
     }
-    System.out.println(AppInfoParser.getVersion());
     System.exit(0); // Kafka can leave threads behind.
   }
 }

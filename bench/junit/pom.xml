@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The jars of `./dev bench junit`: Spring's embedded Kafka, and JUnit. junit.py copies them into build/tools/spring-libs. -->
+<!-- The jars of `./dev bench junit`: Spring's embedded Kafka, and JUnit. ./dev copies them into build/tools/spring-libs. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
 

@@ -61,12 +61,11 @@ def copy_with_probe(project):
 
 
 def move_to_boot_3(pom):
-    version, starter, group, artifact = re.search(
-        r"Boot 3, .*`(.+)`, and replace `(.+)` with `(.+):(.+)`", README
-    ).groups()
+    instruction = re.search(r"Boot 3, .*`(.+)`, and replace `(.+)` with `(.+)` and `(.+):(.+)`", README)
+    version, old_starter, starter, group, artifact = instruction.groups()
     text = re.sub(r"(starter-parent</artifactId>\s*<version>)[^<]+", rf"\g<1>{version}", pom.read_text())
-    dependency = rf"<groupId>[^<]+</groupId>\s*<artifactId>{starter}<"
-    pom.write_text(re.sub(dependency, f"<groupId>{group}</groupId><artifactId>{artifact}<", text))
+    added = f"<dependency><groupId>{group}</groupId><artifactId>{artifact}</artifactId></dependency>"
+    pom.write_text(text.replace(old_starter, starter).replace("</dependencies>", f"{added}</dependencies>"))
 
 
 def processes_with(text):

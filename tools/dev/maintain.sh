@@ -58,7 +58,8 @@ verb_bench() {
     need_avro
     build_preset bench cordwood
   elif [ "${1:-}" = junit ]; then
-    need_junit_api; need_command mvn maven
+    need_junit_api
+    fetch_jars CORDWOOD_SPRING_LIBS spring-libs bench/junit/pom.xml copy-dependencies "Spring's embedded Kafka"
     build_preset bench cordwood
   elif [ "${1:-}" = sharing ]; then
     need_command openssl openssl; need_unit_tests; need_clang
