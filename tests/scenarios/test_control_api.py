@@ -309,6 +309,17 @@ def test_every_replica_is_changed_also_a_slow_one(tmp_path):
         assert cluster.offset(EARLIEST, broker_id=2) == 5
 
 
+def test_a_call_does_not_wait_for_the_next_fetch_of_an_idle_follower(tmp_path):
+    """That fetch would bring the high watermark only after the call has timed out."""
+    waits = {"replica.fetch.wait.max.ms": 600_000, "replica.socket.timeout.ms": 900_000}
+    flags = [f"--override={key}={value}" for key, value in (waits | {"replica.lag.time.max.ms": 900_000}).items()]
+    with Ephemeral(tmp_path, "--brokers", "2", *flags) as cluster:
+        cluster.create(COMPACT)
+        cluster.produce((b"a", b"1"), (b"a", b"2"))
+        cluster.run("compact")
+        assert cluster.stored(broker_id=2) == [(b"a", b"2")]
+
+
 def test_stopped_brokers_are_skipped_and_uncommitted_records_stay(tmp_path):
     with Ephemeral(tmp_path, "--brokers", "2") as cluster:
         cluster.create({"retention.ms": 1, "min.insync.replicas": 2})

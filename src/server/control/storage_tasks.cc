@@ -52,6 +52,37 @@ Result<void> check_cleanup_policy(StorageTask task, const storage::LogConfig& co
                                               topic, lacks_delete ? "delete" : "compact")};
 }
 
+// An idle follower learns the high watermark only when its fetch times out, after half a second by default. This gives
+// it the same value at once, but only as far as its fetches in this leader epoch have shown that it has the leader's
+// log.
+void pass_on_high_watermark(const ControlledBrokers& brokers, const TopicPartition& name) {
+  LeaderEpoch epoch;
+  Offset high_watermark;
+  std::vector<broker::ReplicaStatus> replicas;
+  for (const NodeId id : brokers.ids()) {
+    brokers.use_if_running(id, [&](broker::Broker& broker) {
+      const auto partition = broker.partitions().find(name);
+      const auto leadership = partition ? partition->leadership() : broker::Partition::Leadership();
+      if (!leadership.is_leader) return;
+      epoch = LeaderEpoch{leadership.leader_epoch};
+      high_watermark = partition->log()->high_watermark();
+      replicas = partition->replica_status();
+    });
+  }
+  for (const broker::ReplicaStatus& replica : replicas) {
+    if (replica.is_leader || !replica.log_end_offset) continue;
+    const auto advance = [&](storage::PartitionLog& log) -> Result<void> {
+      log.set_high_watermark(std::min(high_watermark, *replica.log_end_offset));
+      return {};
+    };
+    brokers.use_if_running(replica.id, [&](broker::Broker& broker) {
+      // This fails, and changes nothing, if the follower is in another epoch.
+      if (const auto partition = broker.partitions().find(name))
+        partition->change_as_follower(epoch, advance).has_value();
+    });
+  }
+}
+
 template <class T>
 Result<void> without_value(const Result<T>& result) {
   return result ? Result<void>() : result.error();
@@ -175,7 +206,10 @@ Result<void> StorageTasks::wait_for_replication(const TopicPartition& partition)
   }
   // Later records must not prolong the wait.
   const Offset end = leader == nullptr ? Offset{0} : leader->log_end;
-  return wait_for(partition.to_string(), [&] { return missing_records(replicas_of(partition), end); });
+  return wait_for(partition.to_string(), [&] {
+    pass_on_high_watermark(brokers_, partition);
+    return missing_records(replicas_of(partition), end);
+  });
 }
 
 Result<void> StorageTasks::retain(const std::string& topic, const Partitions& partitions) {
