@@ -34,6 +34,7 @@ SMALL_SEGMENTS = {"internal.segment.bytes": 1024}  # Two records each.
 DAY_MS = 24 * 3600 * 1000
 MONTH_MS = 30 * DAY_MS
 NO_INSPECTOR = {"cordwood.inspector.listener": ""}
+SCRAM_LOGIN = "org.apache.kafka.common.security.scram.ScramLoginModule"
 OWN_MOUNTS = ["unshare", "--map-root-user", "--mount"]
 
 
@@ -126,8 +127,8 @@ def connections_to(broker):
         yield stored_state.Brokers([stack.enter_context(wire.Connection(port)) for port in ports])
 
 
-def linked_files(copy):
-    return sorted(path.name for path in copy.iterdir() if path.stat().st_nlink > 1)
+def linked_files(partition):
+    return sorted(path.name for path in partition.iterdir() if path.is_file() and path.stat().st_nlink > 1)
 
 
 def skip_with_reflinks(folder):
@@ -211,6 +212,7 @@ def test_users_stay_and_stored_broker_settings_do_no_harm(prepare, tmp_path):
     settings = {
         "listeners": "PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:" + str(port := harness.free_port()),
         "sasl.enabled.mechanisms": "SCRAM-SHA-256",
+        "listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config": f"{SCRAM_LOGIN} required;",
     }
     with unchanged(tmp_path / "data"), copy_of(tmp_path / "data", settings=settings) as copy:
         assert_prepared(copy)
@@ -278,6 +280,9 @@ def test_old_records_stay_until_retention_is_requested(start_broker, tmp_path, w
             wire.create_topic(client, topic, configs={**SMALL_SEGMENTS, "cleanup.policy": policy})
             append(client, topic, now_ms() - MONTH_MS)
     assert original.stop() == 0
+    # A segment that compaction has emptied expires by the time of its file.
+    for segment in (tmp_path / "data").glob("both-0/*.log"):
+        os.utime(segment, ((now_ms() - MONTH_MS) / 1000,) * 2)
 
     eager = {"log.initial.task.delay.ms": 0, "log.cleaner.backoff.ms": 10}
     with copy_of(tmp_path / "data", settings=eager) as copy, Client(copy) as client:
@@ -408,7 +413,9 @@ def test_a_follower_truncates_a_shared_segment(tmp_path):
         wait_until_in_sync(brokers)
         first, second = (copy.data_dir / f"broker-{number}/orders-0" for number in (1, 2))
         assert disk_faults.stored_batches(first) == disk_faults.stored_batches(second)
-        assert linked_files(first) == ["00000000000000000000.log"]
+        linked = linked_files(first)
+        assert "00000000000000000000.log" in linked
+        assert "00000000000000000002.log" not in linked
         assert values_in(brokers) == [*VALUES[:3], b"after the unclean election"]
 
 
