@@ -504,6 +504,7 @@ def test_a_copy_of_untiered_data_keeps_its_uploads_to_itself(data, tmp_path):
         copy.apply_retention(topic.name)
         assert topic.offset(tiered.EARLIEST_LOCAL) > 0
         topic.assert_complete()
+        assert " WARN " not in copy.log
     assert not (tmp_path / "archive").exists()
 
 

@@ -150,7 +150,8 @@ Result<void> LogDirectories::read(LogDirectory& description) {
   description.clean_shutdown = TRY(read_clean_shutdown(*env_.fs, path));
   for (const io::DirectoryEntry& entry : TRY(env_.fs->list(path))) {
     if (!leads_to_directory(entry) || entry.name == kMetadataPartition || entry.name == kRemoteIndexCache) continue;
-    if (parse_partition_directory(entry.name)) continue;
+    // A private copy keeps its remote objects in a folder with this prefix.
+    if (parse_partition_directory(entry.name) || entry.name.starts_with(".cordwood-")) continue;
     foreign_entries_.push_back(io::join(path, entry.name));
     env_.logger->warn("ignoring {}: it is not a partition directory", foreign_entries_.back());
   }
