@@ -23,6 +23,7 @@ from cordwood import Broker, Cluster
 SETTINGS = {"cordwood.inspector.listener": "", "num.network.threads": 2}
 HOUR = 3600
 NETWORK_EXCEPTION = 13  # No handler returns it.
+NOT_COORDINATOR = 16
 JAVA = "java-4.4.0"
 
 
@@ -96,6 +97,44 @@ def test_concurrent_connections_share_the_count(node):
     assert (errors.count(NETWORK_EXCEPTION), errors.count(0), fault.hits) == (3, 37, 3)
     assert len(values_of(node)) == 37
     assert "Fault rule 1, hit 3: error NETWORK_EXCEPTION for a Produce request" in node.log
+
+
+def test_a_producer_goes_on_although_its_failed_first_batch_never_comes_again(node):
+    def send(sequence):
+        batch = wire.batch([(None, b"value")], producer_id=7, producer_epoch=0, base_sequence=sequence)
+        return wire.produce(connection, "t", 0, batch)[0]
+
+    node.return_error("NETWORK_EXCEPTION", api="Produce")
+    with wire.Connection(node.port) as connection:
+        assert [send(0), send(1), send(2)] == [NETWORK_EXCEPTION] * 3
+        # Another leader has taken the retries of the first two.
+        assert [send(2), send(3), send(4)] == [0, 0, 0]
+
+
+def test_a_throttled_fetch_gets_its_error(node):
+    quota = {
+        "entity": [{"entity_type": "client-id", "entity_name": "slow"}],
+        "ops": [{"key": "consumer_byte_rate", "value": 1.0}],
+    }
+    with wire.Connection(node.port, client="slow") as connection:
+        assert wire.error_codes(connection.call("AlterClientQuotas", 0, entries=[quota])) == set()
+        node.return_error("NETWORK_EXCEPTION", api="Fetch")
+        response = connection.call("Fetch", 11, **wire.fetch_request("t", 0, 0))
+    assert response["throttle_time_ms"] > 0
+    assert wire.error_codes(response) == {NETWORK_EXCEPTION}
+
+
+def test_an_error_of_the_group_is_not_reported_for_a_partition(node):
+    node.return_error("NOT_COORDINATOR", topic="t", count=3)
+    fetched = {"group_id": "g", "topics": [{"name": "t", "partition_indexes": [0]}]}
+    deleted = {"group_id": "g", "topics": [{"name": "t", "partitions": [{"partition_index": 0}]}]}
+    with wire.Connection(node.port) as connection:
+        results = [
+            connection.call("OffsetFetch", 7, fetched),
+            wire.only(connection.call("OffsetFetch", 9, groups=[fetched]), "groups"),
+            connection.call("OffsetDelete", 0, deleted),
+        ]
+    assert [(result["error_code"], result["topics"]) for result in results] == [(NOT_COORDINATOR, [])] * 3
 
 
 def test_a_login_uses_up_no_rule():

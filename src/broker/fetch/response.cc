@@ -170,6 +170,8 @@ bool respond_if_throttled(const FetchDependencies& deps, Exchange& exchange, con
   const DurationMs pause = deps.quotas.charge_fetch(exchange, bytes);
   if (pause.value == 0) return false;
   exchange.throttle(pause);
+  // An injected error has been counted as a hit, so the client must get it.
+  if (exchange.partition_errors() != nullptr) return false;
   exchange.answer(empty);
   return true;
 }

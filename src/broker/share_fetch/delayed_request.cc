@@ -207,7 +207,8 @@ class DelayedShareRequest final : public DelayedOperation {
     // Records that just fit the quota would otherwise be throttled at every attempt.
     if (request_.quota_bytes) bytes = std::max(record_bytes, std::min(bytes, *request_.quota_bytes));
     const DurationMs pause = deps_.quotas.charge_fetch(exchange_, bytes);
-    request_.is_throttled = pause.value > 0;
+    // An injected error has been counted as a hit, so the client must get it.
+    request_.is_throttled = pause.value > 0 && exchange_.partition_errors() == nullptr;
     exchange_.throttle(pause);
   }
 

@@ -2,7 +2,9 @@
 //
 // As in Kafka, a log accepts any sequence from a producer that it does not know. If the first batch gets a retriable
 // error, the batch that was sent right after it would be written. librdkafka then takes the first one for written too,
-// and acknowledges it. So the later batches get the same error, until the first one comes again.
+// and acknowledges it. So the batches that follow it without a gap get the same error.
+//
+// Any other batch ends that, because the first one may never come here again: its retry may go to a new leader.
 // Thread safety: safe for all threads.
 #pragma once
 
@@ -15,6 +17,7 @@
 #include "base/uuid.h"
 #include "broker/exchange.h"
 #include "protocol/error_code.h"
+#include "record/batch.h"
 
 namespace cordwood::broker {
 
@@ -36,11 +39,12 @@ class FirstBatchGuard {
   struct Failure {
     Stream stream;
     protocol::ErrorCode error = protocol::ErrorCode::NONE;
+    std::int32_t next_sequence = 0;  // after the latest batch that got the error
   };
 
   bool has_failures();
   // Takes note of a batch and its injected error, or NONE. Returns the error that it must get for the first one's sake.
-  protocol::ErrorCode observe(const Stream& stream, std::int32_t base_sequence, protocol::ErrorCode injected);
+  protocol::ErrorCode observe(const Stream& stream, const record::BatchHeader& batch, protocol::ErrorCode injected);
 
   Mutex mu_;
   std::deque<Failure> failures_ GUARDED_BY(mu_);  // the latest first

@@ -10,12 +10,12 @@
 #include "base/check.h"
 #include "broker/admin/error_responses.h"
 #include "broker/api/generic_error.h"
-#include "broker/api/served_apis.h"
 #include "broker/pipeline/faults/api_shapes.h"
 #include "broker/pipeline/faults/response_filters.h"
 #include "protocol/header.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/metadata.h"
+#include "protocol/messages/offset_delete.h"
 #include "protocol/messages/offset_fetch.h"
 #include "protocol/messages/produce.h"
 #include "protocol/messages/share_acknowledge.h"
@@ -40,6 +40,12 @@ bool is_share_session_error(ErrorCode code) {
   return code == ErrorCode::SHARE_SESSION_NOT_FOUND || code == ErrorCode::INVALID_SHARE_SESSION_EPOCH ||
          code == ErrorCode::SHARE_SESSION_LIMIT_REACHED || code == ErrorCode::GROUP_AUTHORIZATION_FAILED;
 }
+bool is_error_of_group(ErrorCode code) {
+  return code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE ||
+         code == ErrorCode::COORDINATOR_LOAD_IN_PROGRESS || code == ErrorCode::GROUP_AUTHORIZATION_FAILED ||
+         code == ErrorCode::GROUP_ID_NOT_FOUND || code == ErrorCode::UNKNOWN_MEMBER_ID ||
+         code == ErrorCode::STALE_MEMBER_EPOCH;
+}
 
 Method method_for(const Exchange& exchange, const InjectedError& error) {
   switch (exchange.api_key()) {
@@ -56,15 +62,13 @@ Method method_for(const Exchange& exchange, const InjectedError& error) {
                  ? Method::whole_request
                  : Method::overwrite_metadata;
     case protocol::OffsetFetchRequest::kApiKey:
-      return error.selector.selects_all() ? Method::whole_request : Method::overwrite_offsets;
+      return error.selector.selects_all() || is_error_of_group(error.code) ? Method::whole_request
+                                                                           : Method::overwrite_offsets;
+    case protocol::OffsetDeleteRequest::kApiKey:
+      return error.selector.selects_all() || is_error_of_group(error.code) ? Method::whole_request : Method::take_out;
     default:
       return error.selector.selects_all() ? Method::whole_request : Method::take_out;
   }
-}
-
-protocol::RequestEntry outline_of(const Exchange& exchange, BytesView body) {
-  const ApiEntry& api = *find_api(exchange.api_key());
-  return protocol::outline_request(api.key, exchange.version(), body, api.limits.max_size()).value();
 }
 
 // Handlers ignore the bytes after a request, so the frame can keep its size.
@@ -89,7 +93,7 @@ void fail_whole_request(Exchange& exchange, ErrorCode code, const std::string& m
   }
   FailedEntries failed{.code = code, .message = message};
   if (const auto depth = shape_of(exchange.api_key(), exchange.version()).result_depth) {
-    failed.entries = protocol::entries_at(outline_of(exchange, exchange.body()), *depth);
+    failed.entries = protocol::entries_at(outline_body(exchange, exchange.body()).value(), *depth);
   }
   respond_with_failed_entries(exchange, failed, TopLevelError::set);
 }
@@ -113,8 +117,9 @@ void take_out_entries(Exchange& exchange, const InjectedError& error, const std:
     if (is_selected) failed.entries.push_back(entry);
     return is_selected;
   };
-  const std::optional<ByteVector> rest = protocol::without_entries(
-      outline_of(exchange, *original), protocol::request_form(api_key, version), shape.selected_depth(), take);
+  const std::optional<ByteVector> rest =
+      protocol::without_entries(outline_body(exchange, *original).value(), protocol::request_form(api_key, version),
+                                shape.selected_depth(), take);
   // For some APIs an empty list would mean all topics.
   if (!rest) return respond_with_failed_entries(exchange, failed, TopLevelError::none);
   replace_body(exchange, *rest);

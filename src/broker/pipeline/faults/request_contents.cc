@@ -17,11 +17,13 @@
 
 namespace cordwood::broker {
 
+std::optional<protocol::RequestEntry> outline_body(const Exchange& exchange, BytesView body) {
+  const ApiEntry& api = *find_api(exchange.api_key());
+  return protocol::outline_request(api.key, exchange.version(), body, api.limits.max_size());
+}
+
 const protocol::RequestEntry* RequestContents::outline() {
-  if (!std::exchange(is_outlined_, true)) {
-    const ApiEntry& api = *find_api(exchange_.api_key());
-    outline_ = protocol::outline_request(api.key, exchange_.version(), exchange_.body(), api.limits.max_size());
-  }
+  if (!std::exchange(is_outlined_, true)) outline_ = outline_body(exchange_, exchange_.body());
   return outline_ ? &*outline_ : nullptr;
 }
 

@@ -27,13 +27,16 @@ std::optional<Request> peek_request(Exchange& exchange) {
   return decoder.ok() ? std::optional(std::move(request)) : std::nullopt;
 }
 
+// Outlines the body of a request, or a copy of it. Returns nullopt if it is malformed or beyond the limits of its API.
+std::optional<protocol::RequestEntry> outline_body(const Exchange& exchange, BytesView body);
+
 class RequestContents {
  public:
   RequestContents(Broker& broker, Exchange& exchange) : broker_(broker), exchange_(exchange) {}
 
   const Exchange& exchange() const { return exchange_; }
 
-  // Returns null if the request is malformed or beyond the limits of its API.
+  // Returns null if outline_body() fails.
   const protocol::RequestEntry* outline();
 
   // Whether the request is about a selected topic or partition. This includes what it only implies: the partitions of
