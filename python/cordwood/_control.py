@@ -12,10 +12,6 @@ from urllib.parse import urlsplit
 from cordwood._errors import BrokerError
 from cordwood._process import BrokerProcess
 
-_OLD_BINARY = "this cordwood binary is too old for the call; use the one in this package"
-# The response to an unknown route from a binary that can only stop and start brokers.
-_OLD_ROUTES = "use POST with /brokers/ID/stop, /brokers/ID/kill or /brokers/ID/start"
-
 
 @dataclass(frozen=True)
 class ControlClient:
@@ -44,7 +40,7 @@ class ControlClient:
         if not self.is_running:
             raise self._error(purpose, "the broker is not running; use it in a `with` statement or call start()")
         if not self.ready.get("control_url"):
-            raise self._error(purpose, _OLD_BINARY)
+            raise self._error(purpose, "this cordwood binary is too old for the call; use the one in this package")
         headers = {"Authorization": f"Bearer {self.ready['control_token']}", "Content-Type": "application/json"}
         # Unlike urllib, http.client ignores proxy variables.
         address = urlsplit(self.ready["control_url"]).netloc
@@ -58,7 +54,7 @@ class ControlClient:
         finally:
             connection.close()
         if response.status != http.client.OK:
-            raise self._error(purpose, _OLD_BINARY if text == _OLD_ROUTES else text)
+            raise self._error(purpose, text)
         return text
 
     def _error(self, purpose: str, reason: str) -> BrokerError:
