@@ -175,10 +175,19 @@ OTHER_MACHINE, OTHER_LOADER = {
         ("-Dos.arch=riscv64", "runs only on x86-64 and arm64, not on riscv64"),
         (f"-Dos.arch={OTHER_MACHINE}", f"this jar has no binary for {OTHER_MACHINE}"),
         ("-Djava.io.tmpdir=/no/such/directory", "/no/such/directory (java.io.tmpdir): No such file or directory"),
+        ("-Djava.io.tmpdir=/\u00e9", "(java.io.tmpdir); use a UTF-8 locale"),
     ],
 )
 def test_an_unsupported_platform_is_named(java, option, message):
     assert message in error_of(java(option, "Example"))
+
+
+def test_advice_about_tmpdir_names_the_property(java, tmp_path):
+    directory = tmp_path / "a,b"
+    directory.mkdir()
+    error = error_of(java(f"-Djava.io.tmpdir={directory}", "Example"))
+    assert "comma" in error
+    assert "java.io.tmpdir takes the place of TMPDIR" in error
 
 
 def test_a_system_without_glibc_is_named(java, tmp_path):

@@ -19,13 +19,13 @@ import java.util.StringJoiner;
  * @param <B> the type of the builder itself
  */
 public abstract class BrokerBuilder<B extends BrokerBuilder<B>> {
-  private final Map<String, String> topics =
-      new LinkedHashMap<>(); // From the name to the flag's value.
-  private boolean faults;
-  private Path from;
+  // From the name to the flag's value.
+  private final Map<String, String> topics = new LinkedHashMap<>();
 
   // CordwoodBroker reads these.
   final Map<String, String> settings = new LinkedHashMap<>();
+  boolean faults;
+  Path from;
   Path dataDir;
   Integer port;
   Duration timeout = Duration.ofSeconds(60);

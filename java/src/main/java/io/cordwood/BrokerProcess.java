@@ -200,6 +200,9 @@ final class BrokerProcess {
           !process.isAlive() && process.exitValue() > 0 && process.exitValue() < SIGNAL_BASE;
       message += (isReason ? ": " : "; its last log line is: ") + lastLine;
     }
+    if (lastLine.contains("TMPDIR")) {
+      message += ". In Java, the property java.io.tmpdir takes the place of TMPDIR";
+    }
     // These are the messages of an older glibc's loader, and of musl's.
     if (log.contains("version `GLIBC_") || log.contains("Error relocating")) {
       message += ". " + BundledBinary.NEEDS_GLIBC;

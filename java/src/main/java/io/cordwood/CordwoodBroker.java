@@ -32,6 +32,8 @@ public class CordwoodBroker implements AutoCloseable {
   private final Path binary; // Null for the one in the jar.
   private final List<String> flags;
   private final Map<String, String> settings;
+  private final boolean allowsFaults;
+  private final boolean copiesData;
   private final boolean keepsData;
   private final Duration timeout;
 
@@ -51,7 +53,7 @@ public class CordwoodBroker implements AutoCloseable {
     Run(BrokerProcess process, ControlClient control) {
       this.process = process;
       this.control = control;
-      this.faults = new FaultTable(control);
+      this.faults = new FaultTable(process, control);
     }
   }
 
@@ -59,6 +61,8 @@ public class CordwoodBroker implements AutoCloseable {
     binary = builder.binary;
     flags = builder.flags();
     settings = Map.copyOf(builder.settings);
+    allowsFaults = builder.faults;
+    copiesData = builder.from != null;
     keepsData =
         builder.dataDir != null
             || settings.containsKey("log.dirs")
@@ -183,6 +187,10 @@ public class CordwoodBroker implements AutoCloseable {
    * BrokerBuilder#dataDir}.
    */
   public synchronized void restart() {
+    if (copiesData) {
+      throw new CordwoodException(
+          "restart() cannot keep the copy of from(); stop() and start() give a fresh copy");
+    }
     if (!keepsData) {
       throw new CordwoodException(
           "restart() needs dataDir(), because a temporary directory is removed on stop");
@@ -204,12 +212,21 @@ public class CordwoodBroker implements AutoCloseable {
    * @return a handle that counts the rule's hits and removes it
    */
   public Fault inject(FaultRule rule) {
-    return running().faults.add(rule);
+    return faultTable().add(rule);
   }
 
   /** Ends all fault rules. */
   public void clearFaults() {
-    running().faults.clear();
+    faultTable().clear();
+  }
+
+  private FaultTable faultTable() {
+    if (!allowsFaults) {
+      throw new CordwoodException(
+          "fault injection is off; call faults() on the builder, or use @Cordwood(faults = true)"
+              + " for a parameter");
+    }
+    return running().faults;
   }
 
   /**
@@ -252,7 +269,8 @@ public class CordwoodBroker implements AutoCloseable {
   }
 
   /**
-   * Compacts each partition of a compacted topic, and returns when that is done.
+   * Rolls and compacts each partition of a compacted topic, and returns when that is done. As in
+   * Kafka, a tombstone survives its first compaction.
    *
    * @param topic the topic
    */

@@ -20,6 +20,7 @@ import org.junit.jupiter.api.extension.ExtensionContext.Store;
 import org.junit.jupiter.api.extension.InvocationInterceptor;
 import org.junit.jupiter.api.extension.ParameterContext;
 import org.junit.jupiter.api.extension.ParameterResolver;
+import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
 import org.junit.jupiter.api.extension.TestWatcher;
 import org.junit.platform.commons.support.AnnotationSupport;
 import org.junit.platform.commons.support.HierarchyTraversalMode;
@@ -139,10 +140,29 @@ public final class CordwoodExtension
       DynamicTestInvocationContext dynamicTest,
       ExtensionContext context)
       throws Throwable {
+    addLogsOnFailure(invocation, context);
+  }
+
+  @Override
+  public <T> T interceptTestClassConstructor(
+      Invocation<T> invocation,
+      ReflectiveInvocationContext<Constructor<T>> constructor,
+      ExtensionContext context)
+      throws Throwable {
+    return addLogsOnFailure(invocation, context);
+  }
+
+  /** For the failures that afterEach() does not see. */
+  private <T> T addLogsOnFailure(Invocation<T> invocation, ExtensionContext context)
+      throws Throwable {
     try {
-      invocation.proceed();
+      return invocation.proceed();
     } catch (Throwable failure) {
-      visibleBrokers(context).forEach(broker -> FailureReport.addLog(failure, broker));
+      Set<CordwoodBroker> brokers = visibleBrokers(context);
+      if (ofConstructor.get() != null) {
+        brokers.addAll(ofConstructor.get().started());
+      }
+      brokers.forEach(broker -> FailureReport.addLog(failure, broker));
       throw failure;
     }
   }

@@ -23,7 +23,7 @@ public final class Fault implements AutoCloseable {
     return table.hits(id);
   }
 
-  /** Ends the rule. This does nothing if the rule has ended or the broker was stopped. */
+  /** Ends the rule. This does nothing if the rule or the broker has ended. */
   public void remove() {
     table.remove(id);
   }

@@ -1,6 +1,7 @@
 package io.cordwood;
 
 import static java.util.Objects.requireNonNull;
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.time.Duration;
 import java.util.LinkedHashMap;
@@ -35,13 +36,13 @@ public final class FaultRule {
   }
 
   /**
-   * Waits before handling the request.
+   * Waits before handling the request. Removing the rule ends the wait.
    *
-   * @param delay the time to wait, which is rounded up to milliseconds
+   * @param delay the time to wait, in whole milliseconds and at most one hour
    * @return a rule without filters
    */
   public static FaultRule delay(Duration delay) {
-    return action("delay").with("delay_ms", delay.plusNanos(999_999).toMillis());
+    return action("delay").with("delay_ms", MILLISECONDS.convert(delay));
   }
 
   /**

@@ -13,11 +13,13 @@ final class FaultTable {
   // A broker that hangs must not hold up its own kill for long.
   private static final Duration FINISH_TIMEOUT = Duration.ofSeconds(5);
 
+  private final BrokerProcess process;
   private final ControlClient control;
   private boolean hasRules;
   private Map<Object, Long> finalHits; // By id. Null until finish().
 
-  FaultTable(ControlClient control) {
+  FaultTable(BrokerProcess process, ControlClient control) {
+    this.process = process;
     this.control = control;
   }
 
@@ -28,10 +30,10 @@ final class FaultTable {
   }
 
   synchronized long hits(long id) {
-    if (finalHits == null) {
+    if (isLive()) {
       return number(Json.parse(control.get("read the fault's hits", "/faults/" + id)), "hits");
     }
-    if (!finalHits.containsKey(id)) {
+    if (finalHits == null || !finalHits.containsKey(id)) {
       throw new CordwoodException(
           "cannot read the fault's hits: the broker ended without reporting them");
     }
@@ -39,7 +41,7 @@ final class FaultTable {
   }
 
   synchronized void remove(long id) {
-    if (finalHits == null) {
+    if (isLive()) {
       control.post("remove the fault", "/faults/" + id + "/remove", Map.of());
     }
   }
@@ -63,6 +65,10 @@ final class FaultTable {
     } catch (CordwoodException e) {
       // The broker has crashed or hangs. The stop reports that, and so does hits().
     }
+  }
+
+  private boolean isLive() {
+    return finalHits == null && process.isRunning();
   }
 
   private static long number(Object rule, String field) {

@@ -4,6 +4,7 @@ import java.io.File;
 import java.io.IOException;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.HashSet;
 import java.util.Set;
@@ -60,9 +61,17 @@ final class Workspace {
   static synchronized Workspace get() {
     if (instance == null) {
       BundledBinary.requireLinux();
-      Path parent = Path.of(System.getProperty("java.io.tmpdir")).toAbsolutePath();
+      File parent = new File(System.getProperty("java.io.tmpdir")).getAbsoluteFile();
       try {
-        instance = create(parent);
+        instance = create(parent.toPath());
+      } catch (InvalidPathException e) {
+        throw new CordwoodException(
+            "the JVM cannot encode "
+                + parent
+                + " (java.io.tmpdir); use a UTF-8 locale, such as LC_ALL=C.UTF-8, or another"
+                + " directory",
+            "",
+            e);
       } catch (IOException e) {
         throw new CordwoodException(
             "cannot create a directory in " + parent + " (java.io.tmpdir): " + e.getMessage(),

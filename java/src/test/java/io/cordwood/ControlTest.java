@@ -122,6 +122,9 @@ class ControlTest {
     assertFails("NO_SUCH_ERROR", () -> broker.inject(FaultRule.returnError("NO_SUCH_ERROR")));
     assertFails("Produse", () -> broker.inject(FaultRule.disconnect().api("Produse")));
     assertFails("count", () -> broker.inject(FaultRule.disconnect().count(-1)));
+    for (Duration delay : List.of(Duration.ofMillis(-1), Duration.ofSeconds(Long.MAX_VALUE))) {
+      assertFails("delay_ms", () -> broker.inject(FaultRule.delay(delay)));
+    }
     assertFails("cannot roll \"a b/../?\"", () -> broker.roll("a b/../?"));
     assertFails("7", () -> broker.applyRetention("orders", 7));
   }
@@ -129,7 +132,18 @@ class ControlTest {
   @Test
   @Cordwood
   void faultsMustBeAllowed(CordwoodBroker broker) {
-    assertFails("--faults", () -> broker.inject(FaultRule.disconnect()));
+    assertFails("faults = true", () -> broker.inject(FaultRule.disconnect()));
+  }
+
+  @Test
+  void aFaultOfACrashedBrokerCanBeClosed() throws Exception {
+    CordwoodBroker broker = CordwoodBroker.builder().faults().start();
+    try (Fault fault = broker.inject(FaultRule.disconnect())) {
+      Testing.crash(broker);
+      assertFails("ended without reporting", fault::hits);
+    } finally {
+      broker.kill();
+    }
   }
 
   @Test
@@ -178,6 +192,7 @@ class ControlTest {
         send(producer, 0, null, "added");
       }
       assertEquals(List.of("prepared", "added"), values(copy, 0));
+      assertFails("give a fresh copy", copy::restart);
       copy.stop();
       assertEquals(List.of("prepared"), values(copy.start(), 0));
     }

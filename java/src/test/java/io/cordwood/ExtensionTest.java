@@ -244,6 +244,17 @@ class ExtensionTest {
     }
 
     @Nested
+    class WithConstructor {
+      WithConstructor(CordwoodBroker broker) {
+        SEEN.add(broker);
+        fail("on purpose");
+      }
+
+      @Test
+      void constructor() {}
+    }
+
+    @Nested
     @TestInstance(TestInstance.Lifecycle.PER_CLASS)
     class Outliving {
       @BeforeAll
@@ -260,7 +271,7 @@ class ExtensionTest {
     assertContains(
         "(1 earlier lines are omitted)\n" + "middle\n".repeat(199) + "late", failures.get("test"));
     assertContains("the broker failed (signal 26)", failures.get("crash"));
-    for (String test : List.of("crash", "dynamic", "setUp")) {
+    for (String test : List.of("crash", "dynamic", "setUp", "constructor")) {
       assertContains("the log of CordwoodBroker", failures.get(test));
     }
     assertContains("did you mean 'num.partitions'", failures.get("cannotStart"));

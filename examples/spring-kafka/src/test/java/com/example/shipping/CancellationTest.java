@@ -34,7 +34,6 @@ class CancellationTest {
     assertThat(Shipments.read(consumers, 3))
         .containsExactly("17=pack two apples", "18=pack a pear", "17=null");
 
-    KAFKA.roll("shipments");
     KAFKA.compact("shipments");
 
     assertThat(Shipments.read(consumers, 2)).containsExactly("18=pack a pear", "17=null");
