@@ -1,4 +1,4 @@
-// Errors that the pipeline has chosen for some partitions of a request, before its handler runs.
+// An error that the pipeline has chosen for some partitions of a request, before its handler runs.
 //
 // Produce, Fetch and the share requests keep state about their errors: in a session, or for a producer's next batch.
 // Their services therefore take such an error from here and report it like one of their own.
@@ -9,7 +9,6 @@
 #include <string>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "base/types.h"
 #include "base/uuid.h"
@@ -23,7 +22,7 @@ struct PartitionSelector {
   bool selects_all() const { return !topic && !partition; }
   // `name` is empty or `id` is zero if the message lacks it. `index` is absent in an entry about a whole topic.
   bool selects(std::string_view name, Uuid id, std::optional<std::int32_t> index) const {
-    const bool has_topic = !topic || (!name.empty() && *topic == name) || (!id.is_zero() && id == topic_id);
+    const bool has_topic = !topic || *topic == name || (!id.is_zero() && id == topic_id);
     return has_topic && (!partition || partition == index);
   }
 
@@ -34,18 +33,15 @@ struct PartitionSelector {
 
 class PartitionErrors {
  public:
-  // An earlier selection takes precedence.
-  void add(PartitionSelector selector, protocol::ErrorCode code) { errors_.emplace_back(std::move(selector), code); }
+  PartitionErrors(PartitionSelector selector, protocol::ErrorCode code) : selector_(std::move(selector)), code_(code) {}
 
   protocol::ErrorCode error_of(std::string_view topic, Uuid topic_id, PartitionId partition) const {
-    for (const auto& [selector, code] : errors_) {
-      if (selector.selects(topic, topic_id, partition.value)) return code;
-    }
-    return protocol::ErrorCode::NONE;
+    return selector_.selects(topic, topic_id, partition.value) ? code_ : protocol::ErrorCode::NONE;
   }
 
  private:
-  std::vector<std::pair<PartitionSelector, protocol::ErrorCode>> errors_;
+  PartitionSelector selector_;
+  protocol::ErrorCode code_;
 };
 
 // Returns the error that the partition must get without being read or written, or NONE.

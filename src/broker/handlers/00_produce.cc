@@ -54,7 +54,9 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
                                                                            entry.topic->topic_id, located)
                                   : authorise(call_.exchange(), Operation::write, Resource::topic, entry.topic->name);
       entry.partition = std::move(located.partition);
-      const ErrorCode error = verdict == Verdict::denied ? ErrorCode::TOPIC_AUTHORIZATION_FAILED : located.error;
+      const ErrorCode inherited = context_.first_batches.admit(entry);
+      ErrorCode error = verdict == Verdict::denied ? ErrorCode::TOPIC_AUTHORIZATION_FAILED : located.error;
+      if (error == ErrorCode::NONE) error = inherited;
       if (error != ErrorCode::NONE) call_.reject(entry, error);
     }
     if (is_transactional) return verify_transaction();

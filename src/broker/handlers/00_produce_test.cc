@@ -565,6 +565,34 @@ TEST_F(ProduceTest, AcknowledgedRecordsOutliveARestart) {
   EXPECT_EQ(produce(batch(idempotent(1, 0, 0))).base_offset, 0);
 }
 
+TEST_F(ProduceTest, NoBatchOvertakesAFirstBatchThatFailed) {
+  constexpr ErrorCode kUnknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+  const auto send = [&](std::int32_t sequence, const std::string& topic = "late") {
+    return produce(batch(idempotent(7, 0, sequence)), kNames, 1, topic).error_code;
+  };
+  EXPECT_EQ(send(0), kUnknown);
+  EXPECT_EQ(send(2), kUnknown);
+  broker_.create_topic("late", 1);
+  EXPECT_EQ(send(0, "t"), ErrorCode::NONE);
+  EXPECT_EQ(send(4), kUnknown);
+  EXPECT_EQ(send(6), kUnknown);
+  EXPECT_EQ(log_end("late"), 0);
+
+  for (const std::int32_t sequence : {0, 2, 4, 6}) EXPECT_EQ(send(sequence), ErrorCode::NONE) << sequence;
+  EXPECT_EQ(log_end("late"), 8);
+}
+
+TEST_F(ProduceTest, AFirstBatchThatWentToAnotherLeaderCostsOneRetry) {
+  const auto send = [&](std::int32_t sequence) {
+    return produce(batch(idempotent(7, 0, sequence)), kNames, 1, "late").error_code;
+  };
+  EXPECT_EQ(send(0), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+  broker_.create_topic("late", 1);
+  EXPECT_EQ(send(2), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+  EXPECT_EQ(send(2), ErrorCode::NONE);
+  EXPECT_EQ(send(4), ErrorCode::NONE);
+}
+
 TEST_F(ProduceTest, NoBatchOvertakesAFirstBatchThatLacksMemory) {
   const auto large_batch = [&](std::int32_t sequence) {
     record::BatchOptions options = idempotent(7, 0, sequence);

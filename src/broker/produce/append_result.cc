@@ -49,6 +49,7 @@ void set_append_error(ProduceCall& call, const ValidBatch& batch) {
     result.error_code = rejected.take_error_before(batch.entry->index(), header).value_or(appended.code);
   }
   rejected.add(batch.entry->index(), header, result.error_code);
+  call.context().first_batches.note_failure(*batch.entry, result.error_code);
 }
 
 }  // namespace

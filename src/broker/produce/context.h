@@ -7,6 +7,7 @@
 #include "broker/api/request_worker.h"
 #include "broker/common/service_environment.h"
 #include "broker/produce/append_gatherer.h"
+#include "broker/produce/first_batch_guard.h"
 #include "broker/produce/rejected_batches.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/log_failures.h"
@@ -32,6 +33,7 @@ struct ProduceContext {
 
   AppendGatherer gatherer{env.io_pool};
   RejectedBatches rejected_batches{};
+  FirstBatchGuard first_batches{};
   RemoteTier* remote_tier = nullptr;  // null unless remote storage is configured
 };
 

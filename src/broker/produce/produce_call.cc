@@ -31,6 +31,7 @@ void ProduceCall::fail(const ProduceEntry& entry, ErrorCode error) {
 
 void ProduceCall::reject(const ProduceEntry& entry, ErrorCode error) {
   fail(entry, error);
+  context_.first_batches.note_failure(entry, error);
   // A partition counts the batches that reach its log by itself. Kafka does not count a request that it rejects before
   // it looks for the log.
   const bool is_counted = error != ErrorCode::TOPIC_AUTHORIZATION_FAILED && error != ErrorCode::INVALID_REQUIRED_ACKS;

@@ -42,7 +42,7 @@ class ProduceCall {
 
   // Sets the entry's error. NOT_LEADER_OR_FOLLOWER also names the current leader (KIP-951).
   void fail(const ProduceEntry& entry, protocol::ErrorCode error);
-  // The same for a batch that does not reach its log. It is counted, and remembered in RejectedBatches.
+  // The same for a batch that does not reach its log. It is counted, and remembered for the batches after it.
   void reject(const ProduceEntry& entry, protocol::ErrorCode error);
   // Replaces the results of all entries.
   void reject_all(protocol::ErrorCode error, const std::optional<std::string>& message);

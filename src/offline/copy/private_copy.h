@@ -36,9 +36,9 @@ struct PrivateCopy {
   bool uses_remote_storage = false;
 };
 
-// `source` is a path, or the directories of one broker or cluster with commas between them. `brokers` is the size of the
-// cluster that the caller will start, and is absent for a single node. `target` is an empty directory, which the caller
-// removes after a failure.
+// `source` is a path, or the directories of one broker or cluster with commas between them. `brokers` is the size of
+// the cluster that the caller will start, and is absent for a single node. `target` is an empty directory, which the
+// caller removes after a failure.
 //
 // Errors: not_found or invalid if the source is not what the caller can start; locked if a broker uses it or has
 // changed it meanwhile; corrupt for a backup that fails its check; closed after a stop request; io, no_space.

@@ -37,14 +37,14 @@ bool is_logged_fault_hit(std::int64_t number) {
 
 void FaultStage::handle(Exchange exchange) {
   const std::optional<Hit> hit = count_hit(exchange);
-  if (!hit) return pass_on(std::move(exchange));
+  if (!hit) return next_(std::move(exchange));
   log_hit(*hit, exchange);
   const FaultSpec& spec = hit->rule->spec();
   const std::string reason = fmt::format("injected by fault rule {}", hit->rule->id());
   switch (spec.action) {
     case FaultAction::error:
       inject_error(exchange, {*spec.error, hit->selector}, "This error was " + reason + ".");
-      if (exchange.pending()) pass_on(std::move(exchange));
+      if (exchange.pending()) next_(std::move(exchange));
       return;
     case FaultAction::delay:
       return hold_request(broker_, std::move(exchange), hit->rule, std::bind_front(&FaultStage::resume, this));
@@ -52,7 +52,7 @@ void FaultStage::handle(Exchange exchange) {
       return exchange.close("a disconnect was " + reason);
     case FaultAction::drop_response:
       drop_response(exchange, "the loss of a response was " + reason);
-      return pass_on(std::move(exchange));
+      return next_(std::move(exchange));
   }
 }
 
@@ -82,15 +82,10 @@ void FaultStage::log_hit(const Hit& hit, const Exchange& exchange) const {
                         spec.partition ? fmt::format(", partition {}", *spec.partition) : "");
 }
 
-void FaultStage::pass_on(Exchange exchange) {
-  first_batches_.apply(exchange);
-  next_(std::move(exchange));
-}
-
 void FaultStage::resume(Exchange exchange) {
   const MutexLock lock(resuming_mu_);
   if (is_stopped_) return exchange.close("the broker is shutting down");
-  pass_on(std::move(exchange));
+  next_(std::move(exchange));
 }
 
 void FaultStage::stop() {

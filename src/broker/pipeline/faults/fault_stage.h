@@ -14,7 +14,6 @@
 #include "broker/api/partition_errors.h"
 #include "broker/exchange.h"
 #include "broker/pipeline/faults/fault_rules.h"
-#include "broker/pipeline/faults/first_batch_guard.h"
 
 namespace cordwood::broker {
 
@@ -42,13 +41,11 @@ class FaultStage {
 
   std::optional<Hit> count_hit(Exchange& exchange);
   void log_hit(const Hit& hit, const Exchange& exchange) const;
-  void pass_on(Exchange exchange);
   void resume(Exchange exchange);
 
   Broker& broker_;
   const std::shared_ptr<FaultRules> rules_;
   const Next next_;
-  FirstBatchGuard first_batches_;
   Mutex resuming_mu_;  // held while a delayed request is passed on, so that stop() can wait for that
   bool is_stopped_ GUARDED_BY(resuming_mu_) = false;
 };

@@ -98,12 +98,6 @@ void fail_whole_request(Exchange& exchange, ErrorCode code, const std::string& m
   respond_with_failed_entries(exchange, failed, TopLevelError::set);
 }
 
-void leave_to_service(Exchange& exchange, const InjectedError& error) {
-  auto errors = std::make_shared<PartitionErrors>();
-  errors->add(error.selector, error.code);
-  exchange.set_partition_errors(std::move(errors));
-}
-
 void take_out_entries(Exchange& exchange, const InjectedError& error, const std::string& message) {
   const std::int16_t api_key = exchange.api_key();
   const std::int16_t version = exchange.version();
@@ -219,7 +213,7 @@ void inject_error(Exchange& exchange, const InjectedError& error, const std::str
     case Method::whole_request:
       return injected_error::fail_whole_request(exchange, error.code, message);
     case Method::by_service:
-      return injected_error::leave_to_service(exchange, error);
+      return exchange.set_partition_errors(std::make_shared<PartitionErrors>(error.selector, error.code));
     case Method::overwrite_metadata:
       return injected_error::overwrite_metadata(exchange, error);
     case Method::overwrite_offsets:
