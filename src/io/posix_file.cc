@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
 
 #include "io/mapping_guard.h"
 #include "io/sharing/file_sharing.h"
@@ -149,15 +150,20 @@ Result<void> PosixFile::prefetch(FilePosition position, ByteCount size) const {
   return {};
 }
 
-Result<void> PosixFile::prepare_change(ByteCount keep) {
-  if (!is_linked_) return {};
+Result<void> PosixFile::unshare(ByteCount keep) {
   TRY(unshare_file(*this, keep));
   is_linked_ = false;
   return {};
 }
 
+Result<void> PosixFile::begin_write() {
+  if (is_linked_) TRY(unshare(ByteCount{INT64_MAX}));
+  has_unfinished_write_.store(true, std::memory_order_relaxed);
+  return {};
+}
+
 Result<void> PosixFile::write_at(FilePosition position, BytesView bytes) {
-  TRY(prepare_change());
+  TRY(begin_write());
   const FilePosition start = position;
   while (!bytes.empty()) {
     const ssize_t written = retried([&] { return ::pwrite(fd_.get(), bytes.data(), bytes.size(), position.value); });
@@ -170,7 +176,7 @@ Result<void> PosixFile::write_at(FilePosition position, BytesView bytes) {
 }
 
 Result<void> PosixFile::write_at(FilePosition position, std::span<const BytesView> pieces) {
-  TRY(prepare_change());
+  TRY(begin_write());
   iovec vectors[64];
   static_assert(std::size(vectors) <= IOV_MAX);
   off_t at = position.value;
@@ -207,6 +213,7 @@ Result<void> PosixFile::write_at(FilePosition position, std::span<const BytesVie
 }
 
 void PosixFile::note_write(FilePosition from, FilePosition to) {
+  has_unfinished_write_.store(false, std::memory_order_relaxed);
   cache_.note_write(from, to);
   if (was_written_.load(std::memory_order_relaxed)) return;
   was_written_.store(true, std::memory_order_relaxed);
@@ -222,16 +229,20 @@ Result<ByteCount> PosixFile::size() const {
 }
 
 Result<void> PosixFile::truncate(ByteCount size) {
-  if (is_linked_ && size == TRY(this->size())) return {};
-  TRY(prepare_change(size));
+  // A backup of a running broker links files that are open already. Undoing a failed write must not need disk space.
+  const bool undoes_write = has_unfinished_write_.exchange(false, std::memory_order_relaxed);
+  if (is_linked_ || (!undoes_write && has_other_links(*this))) {
+    if (size == TRY(this->size())) return {};
+    TRY(unshare(size));
+  }
   cache_.forget_fresh_writes();
   if (retried([&] { return ::ftruncate(fd_.get(), size.value); }) != 0) return call_failed("ftruncate", path_);
   return {};
 }
 
 Result<void> PosixFile::reserve(ByteCount size) {
-  if (size.value <= 0) return {};
-  TRY(prepare_change());
+  // No copy is made for this, because the file's writer may have another descriptor, which would keep the old file.
+  if (size.value <= 0 || is_linked_) return {};
   if (retried([&] { return ::fallocate(fd_.get(), FALLOC_FL_KEEP_SIZE, 0, size.value); }) == 0) return {};
   if (errno == EOPNOTSUPP || errno == ENOSYS) return {};
   return call_failed("fallocate", path_);
@@ -281,7 +292,6 @@ Result<std::unique_ptr<MappedFile>> PosixFile::map(ByteCount size) {
     return Error{Errc::invalid,
                  fmt::format("map {}: {} bytes were requested, but the file has {}", path_, size, length)};
   }
-  TRY(prepare_change());
   auto bytes = static_cast<std::size_t>(size.value);
   void* start = nullptr;
   if (bytes > 0) {

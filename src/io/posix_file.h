@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <cstdint>
 #include <string_view>
 #include <utility>
 
@@ -62,16 +61,17 @@ class PosixFile final : public File {
   void expect_no_writes() override;
   void start_writeback() override;
 
-  // Makes the first change apply to a copy that takes the file's name, so that its other hard links stay as they are.
+  // Makes the first write apply to a copy that takes the file's name, so that its other hard links stay as they are.
   void unshare_before_change() { is_linked_ = true; }
 
  private:
   void note_write(FilePosition from, FilePosition to);
-  // `keep` is how many bytes of the file the change leaves.
-  Result<void> prepare_change(ByteCount keep = ByteCount{INT64_MAX});
+  Result<void> begin_write();
+  Result<void> unshare(ByteCount keep);
 
   UniqueFd fd_;
   bool is_linked_ = false;
+  std::atomic<bool> has_unfinished_write_ = false;
   std::atomic<bool> was_written_ = false;
   Path path_;
   mutable PageCacheProbe cache_;

@@ -233,10 +233,6 @@ Result<void> PosixFileSystem::sync_directory(const Path& directory) {
 }
 
 Result<void> PosixFileSystem::set_modified(const Path& file, TimestampMs modified) {
-  if (has_other_links(file)) {
-    const std::shared_ptr<File> linked = TRY(open(file, OpenMode::read));
-    TRY(unshare_file(*linked));
-  }
   // Rounded down, so that times before 1970 have a nanosecond part that is not negative either.
   const std::int64_t ms = ((modified.value % 1000) + 1000) % 1000;
   timespec times[2] = {{0, UTIME_OMIT}, {(modified.value - ms) / 1000, ms * 1'000'000}};

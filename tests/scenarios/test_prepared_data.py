@@ -348,6 +348,23 @@ def test_a_start_or_a_tool_truncates_only_its_own_name_of_a_shared_segment(data,
             append(client, "orders")
 
 
+def test_links_to_the_files_of_a_running_broker_cost_it_nothing(start_broker, tmp_path):
+    broker = start_broker()
+    with Client(broker) as client:
+        wire.create_topic(client, "earlier")
+        subprocess.run(["cp", "-al", tmp_path / "data", tmp_path / "snapshot"], check=True)
+        # This uses up the space that is reserved for the metadata log, so the broker reserves more.
+        for partition in range(45):
+            replicas = ",".join(f"{partition}:{node}" for node in range(10_000, 13_400))
+            configs = {"leader.replication.throttled.replicas": replicas}
+            assert wire.alter_configs(client, wire.TOPIC, "earlier", configs)[0] == 0
+        wire.create_topic(client, "orders")
+        append(client, "orders")
+    broker.kill()
+    with Client(start_broker()) as client:
+        assert client.values("orders") == VALUES
+
+
 @contextlib.contextmanager
 def lagging_cluster(directory):
     """Broker 1 has all of RECORDS in `orders`. Broker 2 is stopped, and has only the first three."""

@@ -112,15 +112,17 @@ bool has_other_links(const Path& path) {
   return ::stat(path.c_str(), &inode) == 0 && S_ISREG(inode.st_mode) && inode.st_nlink > 1;
 }
 
+bool has_other_links(const File& file) {
+  const Result<Inode> inode = inode_of(file);
+  return inode && S_ISREG(inode->st_mode) && inode->st_nlink > 1;
+}
+
 Result<void> unshare_file(const File& file, ByteCount keep) {
   const Inode inode = TRY(inode_of(file));
-  if (inode.st_nlink == 0) return {};
   // A count of 1 proves nothing by itself: the name that is left may be the other one.
   const std::optional<Path> name = current_name(file, inode);
   if (!name) {
-    return Error{Errc::io, fmt::format("cannot change {}: it was replaced or deleted, and another hard link still has "
-                                       "its contents",
-                                       file.path())};
+    return Error{Errc::io, fmt::format("cannot change the hard link {}: it was replaced or deleted", file.path())};
   }
   if (inode.st_nlink == 1) return {};
   const Path staged = *name + ".tmp";

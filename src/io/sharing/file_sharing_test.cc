@@ -56,9 +56,6 @@ TEST_F(FileSharing, NoChangeReachesTheOtherLink) {
       {[&](File& file) { file.write_at({0}, std::array{x, x}).value(); }, "xxcords"},
       {[&](File& file) { file.truncate({3}).value(); }, "rec"},
       {[&](File& file) { file.truncate({8}).value(); }, std::string("records\0", 8)},
-      {[&](File& file) { file.reserve({1 * MiB}).value(); }, "records"},
-      {[&](File& file) { file.map({7}).value()->bytes()[0] = x[0]; }, "xecords"},
-      {[&](File&) { fs.set_modified(copy, {5}).value(); }, "records"},
       {[&](File&) { fs.open(copy, OpenMode::truncate).value(); }, ""},
   };
   for (const Case& each : cases) {
@@ -76,10 +73,34 @@ TEST_F(FileSharing, ReadsAndHintsKeepTheLink) {
   EXPECT_EQ(file->read_at({0}, bytes).value(), 7);
   file->expect_writes({7}, {1 * MiB});
   file->expect_no_writes();
+  EXPECT_EQ(as_text(file->map({7}).value()->bytes()), "records");
   EXPECT_TRUE(file->truncate({7}));
   EXPECT_TRUE(file->sync());
   EXPECT_TRUE(has_other_links(copy));
   expect_original_unchanged();
+}
+
+// The metadata log's reserve is refilled through a second descriptor.
+TEST_F(FileSharing, AWriterKeepsItsFileIfSpaceIsReservedAfterALink) {
+  const std::shared_ptr<File> writer = fs.open(original, OpenMode::read_write).value();
+  ASSERT_EQ(::link(original.c_str(), copy.c_str()), 0);
+  fs.open(original, OpenMode::read_write).value()->reserve({1 * MiB}).value();
+  writer->write_at({7}, x).value();
+  EXPECT_EQ(text_of(original), "recordsx");
+}
+
+TEST_F(FileSharing, ATruncationSparesALinkThatWasMadeAfterTheOpen) {
+  const std::shared_ptr<File> writer = fs.open(original, OpenMode::read_write).value();
+  ASSERT_EQ(::link(original.c_str(), copy.c_str()), 0);
+  {
+    const DisturbedCalls full({.fail_from = 1, .sys_errno = ENOSPC, .only = "pwrite"});
+    EXPECT_EQ(writer->write_at({7}, x).error().code, Errc::no_space);
+    EXPECT_TRUE(writer->truncate({6})) << "the rest of a failed write is removed without a copy";
+  }
+  writer->truncate({3}).value();
+  writer->write_at({3}, x).value();
+  EXPECT_EQ(text_of(original), "recx");
+  EXPECT_EQ(text_of(copy), "record");
 }
 
 TEST_F(FileSharing, AFileKeepsItsModeAndFollowsARename) {
@@ -100,6 +121,8 @@ TEST_F(FileSharing, AHandleThatHasLostItsNameCannotWrite) {
   fs.remove_file(copy).value();
   EXPECT_EQ(file->write_at({0}, x).error().code, Errc::io);
   expect_original_unchanged();
+  fs.remove_file(original).value();
+  EXPECT_EQ(file->write_at({0}, x).error().code, Errc::io);
 }
 
 TEST_F(FileSharing, AFullDiskLeavesBothNamesAsTheyWere) {
