@@ -294,7 +294,9 @@ Result<api::Retention> view_retention(const PartitionAt& at, const api::Retentio
                     : fmt::format("{} {} of {} {}segment{} ({}, {}).", check, judged.goes_segments, total, at.tier ? "local " : "",
                                   total == 1 ? "" : "s", size_words(judged.goes_bytes),
                                   offline::counted(judged.goes_records, "offset"));
-  answer.says += fmt::format(" The broker checks every {}.", duration_words(at.retention_check_interval));
+  answer.says += at.retention_check_interval == DurationMs{INT64_MAX}
+                     ? " The broker's periodic check is switched off."
+                     : fmt::format(" The broker checks every {}.", duration_words(at.retention_check_interval));
   if (at.tier) {
     const bool keeps_records = judged.goes_segments == 0 || judged.verdicts.front().limits.is_local;
     if (keeps_records && judged.goes_segments > 0) answer.says += " Their records stay readable from remote storage.";
