@@ -40,9 +40,12 @@ def is_ending(transaction):
     )
 
 
-def is_becoming_empty(group):
-    """When the last member leaves while a member id is pending, a timer of 0 ms ends the rebalance."""
-    return group["group_state"] == "PreparingRebalance" and not group["members"]
+def is_becoming_empty(group, earlier_state):
+    """A rebalance that starts without members but with a pending member id is ended by a timer of 0 ms.
+
+    A rebalance that was already running keeps its long timeout.
+    """
+    return group["group_state"] == "PreparingRebalance" != earlier_state and not group["members"]
 
 
 def lists_share_partitions(record):
@@ -249,7 +252,7 @@ class Session:
         # The descriptions were taken before the records, so they may lack the share partitions that these list.
         if self.logs.unfinished or any(map(lists_share_partitions, new)):
             return None
-        if any(map(is_becoming_empty, state["groups"].values())):
+        if any(is_becoming_empty(group, self.group_state(name)) for name, group in state["groups"].items()):
             return None
         regexes = {
             (group_id, member["subscribed_topic_regex"])
