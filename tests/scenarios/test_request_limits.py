@@ -424,6 +424,12 @@ def test_an_oversized_produce_request_without_acks_closes_its_connection(limited
 # --- Fetch sessions ---
 
 
+@pytest.fixture
+def unbudgeted(start_limited):
+    """Only the fixed limits of sessions apply. test_memory_budget.py covers the lower ones of a small budget."""
+    return start_limited(**{"cordwood.max.memory.bytes": 11 * 1024 * MIB})
+
+
 def fetch_in_session(limited, topic, partitions, session_id=0, epoch=0):
     """Returns the error code and the session id of the response."""
     topics = [{"topic": topic, "partitions": Many({"partition": MARK_INT}, partitions, distinct=True)}]
@@ -431,13 +437,13 @@ def fetch_in_session(limited, topic, partitions, session_id=0, epoch=0):
     return struct.unpack_from(">hi", limited.exchange(encode_request("Fetch", 11, request)), 8)
 
 
-def test_a_fetch_session_cannot_outgrow_a_request(limited):
-    _, session = fetch_in_session(limited, "a", 130_000)
-    assert fetch_in_session(limited, "b", 120_000, session, 1) == (0, session)
-    assert fetch_in_session(limited, "c", 1, session, 2) == (FETCH_SESSION_ID_NOT_FOUND, 0)
+def test_a_fetch_session_cannot_outgrow_a_request(unbudgeted):
+    _, session = fetch_in_session(unbudgeted, "a", 130_000)
+    assert fetch_in_session(unbudgeted, "b", 120_000, session, 1) == (0, session)
+    assert fetch_in_session(unbudgeted, "c", 1, session, 2) == (FETCH_SESSION_ID_NOT_FOUND, 0)
 
 
-def test_fetch_sessions_share_a_memory_limit(limited):
-    sessions = [fetch_in_session(limited, "n" * 30_000, 1_000) for _ in range(20)]
+def test_fetch_sessions_share_a_memory_limit(unbudgeted):
+    sessions = [fetch_in_session(unbudgeted, "n" * 30_000, 1_000) for _ in range(20)]
     assert [code for code, _ in sessions] == [0] * 20
     assert sum(session != 0 for _, session in sessions) == 2
