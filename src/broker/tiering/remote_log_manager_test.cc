@@ -364,7 +364,12 @@ TEST_F(RemoteLogManagerTest, CopiesWhoseDeletionMayHaveBegunDoNotCountAfterSwitc
   metadata->update_config(config);
   broker->advance({500});
   broker->step_until([&] { return totals().segments == 0; });
-  broker->tier("events");
+  // The catalog shows the deletion before its write returns, and the tasks do nothing until then.
+  broker->step_until([&] {
+    broker->tier("events");
+    return log().tiering().local_start_offset() != Offset{0};
+  });
+  broker->run_remote_tasks();
   EXPECT_EQ(log().tiering().local_start_offset(), Offset{4});
   EXPECT_EQ(stored_segments(), 2U);
 }
