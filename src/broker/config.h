@@ -239,6 +239,7 @@ struct Config {
   std::map<std::string, std::string> java_variables;
 
   RemoteLogConfig remote_log;
+  bool retention_on_demand = false;  // cordwood.retention.on.demand
 
   // From "key=value" pairs in order, later ones winning. Bad values: Errc::invalid with Kafka's text. A key that only
   // resembles one of Kafka's: Errc::invalid naming both. Keys that nobody knows and keys without effect: one warning

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "broker/configs/topic_configs.h"
+#include "inspector/settings/retention_interval.h"
 #include "inspector/tiers/tier_retention.h"
 #include "inspector/views/partition_files.h"
 #include "inspector/views/retention_walk.h"
@@ -103,7 +104,7 @@ Result<api::SettingsPreview> preview_topic_settings(const broker::View& view, So
   preview.retention_ms = proposed.retention_ms.value;
   preview.retention_bytes = proposed.retention_bytes.value;
   preview.cleanup_policy = cleanup_policy_of(proposed);
-  preview.check_interval_ms = view.config().log_retention_check_interval_ms.value;
+  preview.check_interval_ms = retention_check_interval(view.config()).value;
   if (proposed.cleanup_compact && !broker::configs::make_log_config(view.config(), *image, topic).cleanup_compact) {
     preview.compaction = api::CompactionEstimate{.complete = true};
   }

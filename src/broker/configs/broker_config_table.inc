@@ -425,3 +425,4 @@ BROKER_CONFIG("cordwood.inspector.schema.registry.ssl.key.password", password, k
 BROKER_CONFIG("cordwood.sasl.jaas.file", string, kNoDefault, anything(), read_only, hidden, acted)
 BROKER_CONFIG("cordwood.authentication.timeout.ms", int32, "30000", at_least(1), read_only, hidden, acted)
 BROKER_CONFIG("cordwood.client.metrics.log", boolean, "false", anything(), read_only, hidden, acted)
+BROKER_CONFIG("cordwood.retention.on.demand", boolean, "false", anything(), read_only, hidden, acted)

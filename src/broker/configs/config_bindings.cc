@@ -92,6 +92,7 @@ constexpr Binding kBindings[] = {
     {"cordwood.scrub.bytes.per.second", assign<&Config::scrub_bytes_per_second>},
     {"cordwood.max.memory.bytes", assign<&Config::max_memory_bytes>},
     {"queued.max.request.bytes", assign<&Config::queued_max_request_bytes>},
+    {"cordwood.retention.on.demand", assign<&Config::retention_on_demand>},
     {"cordwood.min.free.bytes", assign<&Config::min_free_bytes>},
     {"cordwood.inspector.listener", assign<&Config::inspector_listener>},
     {"cordwood.inspector.token", assign<&Config::inspector_token>},

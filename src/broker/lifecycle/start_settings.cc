@@ -18,6 +18,7 @@ storage::LogManagerOptions log_manager_options(const Config& config) {
   options.producer_expiration_check_interval = config.producer_id_expiration_check_interval_ms;
   options.flush_scheduler_interval = config.log_flush_scheduler_interval_ms;
   options.retention_check_interval = config.log_retention_check_interval_ms;
+  options.retention_on_demand = config.retention_on_demand;
   options.initial_task_delay = config.log_initial_task_delay_ms;
   options.min_free = config.min_free_bytes;
   options.scrub_bytes_per_second = config.scrub_bytes_per_second;

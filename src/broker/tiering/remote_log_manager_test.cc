@@ -229,6 +229,15 @@ TEST_F(RemoteLogManagerTest, TheQuotaDelaysTheSecondSegment) {
   broker->step_until([&] { return totals().segments == 2; });
 }
 
+TEST_F(RemoteLogManagerTest, RemoteRetentionDoesNotDependOnTheLocalCheckInterval) {
+  start({{"retention.ms", "5000"}}, {{"log.retention.check.interval.ms", std::to_string(INT64_MAX)}});
+  close_segments(2);
+  broker->tier("events");
+  broker->advance({30'000});
+  broker->step_until([&] { return stored_segments() == 0; });
+  EXPECT_EQ(log().log_start_offset(), Offset{4});
+}
+
 TEST_F(RemoteLogManagerTest, RetentionMakesTheLogStartDurableBeforeItDeletes) {
   start({{"retention.ms", "5000"}});
   close_segments(2);

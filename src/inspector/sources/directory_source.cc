@@ -13,6 +13,7 @@
 #include "datadir/remote/tiered_log.h"
 #include "datadir/schemas/stored_schemas.h"
 #include "inspector/settings/broker_settings_view.h"
+#include "inspector/settings/retention_interval.h"
 #include "inspector/sources/internal_topic.h"
 #include "inspector/sources/settings_text.h"
 #include "inspector/views/partition_checks.h"
@@ -588,7 +589,7 @@ Result<PartitionAt> DirectorySource::partition(const TopicPartition& name) {
     for (const NodeId node : state->isr) at.isr.push_back(node.value);
   }
   if (name.topic != kClusterMetadata) at.settings = settings_of(look->data.config, *look->data.image, name.topic);
-  at.retention_check_interval = look->data.config.log_retention_check_interval_ms;
+  at.retention_check_interval = retention_check_interval(look->data.config);
   const auto groups = groups_of(look);
   for (const GroupFacts& group : groups->groups) {
     for (const GroupCommit& commit : group.commits) {

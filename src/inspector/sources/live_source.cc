@@ -17,6 +17,7 @@
 #include "inspector/cluster/integrity_view.h"
 #include "inspector/cluster/leader_counts.h"
 #include "inspector/settings/broker_settings_view.h"
+#include "inspector/settings/retention_interval.h"
 #include "inspector/sources/group_facts.h"
 #include "inspector/sources/share_progress.h"
 #include "inspector/sources/settings_text.h"
@@ -318,7 +319,7 @@ PartitionAt LiveSource::metadata_partition() const {
   at.config = at.log->config();
   if (const std::optional<NodeId> leader = view_.quorum().leader) at.leader = leader->value;
   if (view_.role().is_own_controller()) at.replicas = at.isr = {view_.config().node_id.value};
-  at.retention_check_interval = view_.config().log_retention_check_interval_ms;
+  at.retention_check_interval = retention_check_interval(view_.config());
   return at;
 }
 
@@ -364,7 +365,7 @@ Result<PartitionAt> LiveSource::partition(const TopicPartition& name) {
   });
   if (peers_.cluster != nullptr) keep_one_of_each(at.groups, &CommittedAt::group);
   at.settings = settings_of(view_.config(), *image, name.topic);
-  at.retention_check_interval = view_.config().log_retention_check_interval_ms;
+  at.retention_check_interval = retention_check_interval(view_.config());
   return at;
 }
 

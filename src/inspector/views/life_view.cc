@@ -8,6 +8,7 @@
 #include "datadir/internal_records.h"
 #include "inspector/contents/record_decoder.h"
 #include "inspector/sentences.h"
+#include "inspector/settings/retention_interval.h"
 #include "inspector/sources/settings_text.h"
 #include "inspector/tiers/tier_life.h"
 #include "inspector/views/partition_files.h"
@@ -233,7 +234,8 @@ void add_end(const PartitionAt& at, const ExtentAt& extent, const FoundLogRecord
     fact(step, "retention.ms", fmt::format("{}", at.config.retention_ms), source_words(at.config.retention_ms_source));
     fact(step, "retention.bytes", fmt::format("{}", at.config.retention_bytes), source_words(at.config.retention_bytes_source));
     fact(step, "cleanup.policy", cleanup_policy_of(at.config), source_words(at.config.cleanup_policy_source));
-    fact(step, "checked every", duration_words(at.retention_check_interval), "log.retention.check.interval.ms");
+    if (at.retention_check_interval != kNoRetentionCheck)
+      fact(step, "checked every", duration_words(at.retention_check_interval), "log.retention.check.interval.ms");
   }
   if (!at.config.cleanup_compact) return;
   if (!found.key) {

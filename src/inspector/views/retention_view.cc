@@ -6,6 +6,7 @@
 #include "inspector/engine_values.h"
 #include "broker/metadata/topic_name.h"
 #include "inspector/sentences.h"
+#include "inspector/settings/retention_interval.h"
 #include "inspector/sources/settings_text.h"
 #include "inspector/tiers/tier_retention.h"
 #include "inspector/views/partition_files.h"
@@ -294,7 +295,7 @@ Result<api::Retention> view_retention(const PartitionAt& at, const api::Retentio
                     : fmt::format("{} {} of {} {}segment{} ({}, {}).", check, judged.goes_segments, total, at.tier ? "local " : "",
                                   total == 1 ? "" : "s", size_words(judged.goes_bytes),
                                   offline::counted(judged.goes_records, "offset"));
-  answer.says += at.retention_check_interval == DurationMs{INT64_MAX}
+  answer.says += at.retention_check_interval == kNoRetentionCheck
                      ? " The broker's periodic check is switched off."
                      : fmt::format(" The broker checks every {}.", duration_words(at.retention_check_interval));
   if (at.tier) {

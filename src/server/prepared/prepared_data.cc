@@ -36,16 +36,17 @@ Result<PreparedData> PreparedData::copy(const RunBroker& command, const io::Path
 }
 
 void PreparedData::add_defaults(SettingList& settings) const {
-  const auto set_unless_given = [&](const char* key, std::int64_t value) {
-    if (find_setting(settings, key) == nullptr) settings.push_back({key, std::to_string(value), kFromOrigin});
+  const auto set_unless_given = [&](const char* key, auto value) {
+    if (find_setting(settings, key) == nullptr) settings.push_back({key, fmt::to_string(value), kFromOrigin});
   };
   if (copy_.node_id && find_setting(settings, "broker.id") == nullptr)
     set_unless_given("node.id", copy_.node_id->value);
   if (copy_.catalog_partitions && offline::enables_remote_storage(settings)) {
     set_unless_given(offline::kCatalogPartitionsKey, *copy_.catalog_partitions);
   }
-  // Prepared data gets older every day, and must not vanish in the middle of a test. The largest value means never.
-  set_unless_given("log.retention.check.interval.ms", INT64_MAX);
+  // Prepared data gets older every day, and must not vanish in the middle of a test.
+  if (find_setting(settings, "log.retention.check.interval.ms") == nullptr)
+    set_unless_given("cordwood.retention.on.demand", true);
   set_unless_given("offsets.retention.check.interval.ms", INT64_MAX);
   set_unless_given("producer.id.expiration.check.interval.ms", INT32_MAX);
   set_unless_given("transaction.remove.expired.transaction.cleanup.interval.ms", INT32_MAX);

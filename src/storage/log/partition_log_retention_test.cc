@@ -265,6 +265,27 @@ TEST(LogRetention, TheManagerChecksWhenItIsTime) {
   manager->shut_down(1).value();
 }
 
+TEST(LogRetention, TheCleanerAppliesItWhateverTheCheckIntervalUnlessItIsOnDemand) {
+  for (const bool is_on_demand : {false, true}) {
+    World world;
+    LogManagerOptions options;
+    options.log_dirs = {"/d1"};
+    options.retention_check_interval = {INT64_MAX};
+    options.retention_on_demand = is_on_demand;
+    auto manager = LogManager::open(world.environment(), options).value();
+    manager->load({}).value();
+    LogConfig config = options_with(5'000).config;
+    auto log = manager->get_or_create({"t", {0}}, {7, 7}, config).value();
+    fill(*log);
+    config.cleanup_compact = true;
+    log->update_config(config);
+    world.clock.advance(DurationMs{100'000});
+    manager->cleaner().clean_once();
+    EXPECT_EQ(log->log_start_offset(), Offset{is_on_demand ? 0 : 8});
+    manager->shut_down(1).value();
+  }
+}
+
 TEST(LogRetention, SurvivesAFailureAtAnyCall) {
   for (std::int64_t n = 1;; ++n) {
     World world;

@@ -80,9 +80,7 @@ struct LogManager::Impl {
       if (!registry.is_shutting_down()) directories->mark_offline(directory, why);
     };
     owner.apply_retention = [this](const LogCleaner::ManagedLog& log) {
-      // The largest interval switches the periodic check off, also for the logs that are left to the cleaner.
-      if (options.retention_check_interval != DurationMs{INT64_MAX})
-        maintenance.apply_retention(*log.log, log.directory);
+      if (!options.retention_on_demand) maintenance.apply_retention(*log.log, log.directory);
     };
     return owner;
   }

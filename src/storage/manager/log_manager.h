@@ -50,6 +50,8 @@ struct LogManagerOptions {
   // take_directories() must precede every change.
   bool defers_directories = false;
   ByteCount scrub_bytes_per_second{0};  // cordwood.scrub.bytes.per.second; 0 turns the scrubber off
+  // cordwood.retention.on.demand: neither a periodic check nor the cleaner applies retention.
+  bool retention_on_demand = false;
 };
 
 struct LogDirectory {

@@ -1404,7 +1404,7 @@ export interface Retention {
   retention_bytes: Setting;
   /** the cleanup.policy that was used */
   cleanup_policy: Setting;
-  /** how often the broker applies retention */
+  /** how often the broker applies retention; the largest long if never */
   check_interval_ms: number;
   /** the decisions for up to 2,000 segments, oldest first */
   verdicts: SegmentVerdict[];
@@ -2114,7 +2114,7 @@ export interface SettingsPreview {
   retention_bytes: Long;
   /** the value that would be in effect */
   cleanup_policy: string;
-  /** how often the broker applies retention */
+  /** how often the broker applies retention; the largest long if never */
   check_interval_ms: number;
   /** the topic's current size */
   total_bytes: number;

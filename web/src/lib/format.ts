@@ -152,6 +152,11 @@ export function duration(ms: number | null | undefined): string {
   return `${ms} ms`;
 }
 
+/** The API reports the largest 64-bit number as the interval of a task that does not repeat. */
+export function isNever(intervalMs: number): boolean {
+  return intervalMs > Number.MAX_SAFE_INTEGER;
+}
+
 /** "3 h ago", "in 20 min". */
 export function ago(ms: number | null | undefined, nowMs: number): string {
   if (ms === null || ms === undefined) return kUnknown;

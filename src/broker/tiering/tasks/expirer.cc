@@ -43,9 +43,8 @@ Expirer::Expirer(const TaskContext& context, std::shared_ptr<TieredReplica> repl
 
 void Expirer::run() {
   if (is_cancelled() || context().catalog_log.needs_rewrite(replica_->id())) return finish();
-  // If the periodic check of retention is off, only a round that somebody waits for deletes by age or size.
-  const bool is_check_off = context().env.config.log_retention_check_interval_ms == DurationMs{INT64_MAX};
-  const Limits limits = is_check_off && round_tickets().empty() ? Limits::ignore : Limits::apply;
+  const bool is_requested = !round_tickets().empty();
+  const Limits limits = context().env.config.retention_on_demand && !is_requested ? Limits::ignore : Limits::apply;
   context().control.offload(context().disk, replica_->lane(), keep_alive([this, limits] { return select(limits); }),
                             keep_alive([this](Result<Selection> selection) { on_selected(std::move(selection)); }));
 }

@@ -23,7 +23,8 @@ void LogMaintenance::start(GroupCommit* group_commit, BackgroundTasks::Task rete
   });
 
   const DurationMs first_delay = options_.initial_task_delay;
-  tasks.repeat(first_delay, options_.retention_check_interval, std::move(retention_task));
+  if (!options_.retention_on_demand)
+    tasks.repeat(first_delay, options_.retention_check_interval, std::move(retention_task));
 
   // A failed checkpoint takes its directory offline or, on a full disk, is repeated at the next interval.
   const auto checkpoint_task = [this](CheckpointFiles files) {

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { onMount } from 'svelte';
   import type { SettingsPreview } from '../../lib/api';
-  import { bytes, count, duration, offset, plural } from '../../lib/format';
+  import { bytes, count, duration, isNever, offset, plural } from '../../lib/format';
   import Note from '../common/Note.svelte';
 
   const { preview }: { preview: SettingsPreview } = $props();
@@ -29,8 +29,10 @@
       )}:
       {bytes(preview.deleted_bytes)} of the topic’s {bytes(preview.total_bytes)}{preview.deleted_remote_bytes > 0
         ? `, ${bytes(preview.deleted_remote_bytes)} of it in remote storage`
-        : ''}. This happens within
-      {duration(preview.check_interval_ms)} and cannot be undone.
+        : ''}. This happens
+      {isNever(preview.check_interval_ms)
+        ? 'when retention is requested'
+        : `within ${duration(preview.check_interval_ms)}`} and cannot be undone.
     </Note>
     <table>
       <thead>

@@ -18,6 +18,7 @@
     count,
     duration,
     exactBytes,
+    isNever,
     offset,
     plural,
     settingFrom,
@@ -179,7 +180,7 @@
         <dt>checked every</dt>
         <dd>
           <From of="log.retention.check.interval.ms: {shownNow.check_interval_ms}"
-            >{duration(shownNow.check_interval_ms)}</From
+            >{isNever(shownNow.check_interval_ms) ? 'never' : duration(shownNow.check_interval_ms)}</From
           >
         </dd>
       </div>
