@@ -1,4 +1,4 @@
-// backup DIR TO, backup --verify TO: log directories copied with a manifest, and checked. restore.cc puts them back.
+// backup DIR TO, backup --verify TO: log directories copied with a manifest, and checked. `restore` puts them back.
 #include <fcntl.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
