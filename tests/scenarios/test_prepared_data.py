@@ -272,7 +272,8 @@ def test_a_source_that_cannot_be_linked_is_copied(wrapper, data, tmp_path, monke
     subprocess.run(["chmod", "-R", "u+w", data], check=True)
 
 
-def test_old_records_stay_until_retention_is_requested(start_broker, tmp_path, wait_until):
+@pytest.mark.parametrize("given", [{}, {"log.retention.check.interval.ms": 300_000}], ids=["unset", "default"])
+def test_old_records_stay_until_retention_is_requested(given, start_broker, tmp_path, wait_until):
     original = start_broker(settings={"log.cleaner.enable": "false", **stored_state.NOTHING_EXPIRES})
     topics = {"events": "delete", "both": "compact,delete"}
     with Client(original) as client:
@@ -284,7 +285,7 @@ def test_old_records_stay_until_retention_is_requested(start_broker, tmp_path, w
     for segment in (tmp_path / "data").glob("both-0/*.log"):
         os.utime(segment, ((now_ms() - MONTH_MS) / 1000,) * 2)
 
-    eager = {"log.initial.task.delay.ms": 0, "log.cleaner.backoff.ms": 10}
+    eager = {"log.initial.task.delay.ms": 0, "log.cleaner.backoff.ms": 10, **given}
     with copy_of(tmp_path / "data", settings=eager) as copy, Client(copy) as client:
         # The cleaner would apply retention after each of its rounds.
         wait_until(lambda: len(client.read("both")) < len(RECORDS), "a compaction")

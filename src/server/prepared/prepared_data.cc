@@ -7,7 +7,9 @@
 #include <optional>
 #include <string>
 
+#include "base/text/strings.h"
 #include "broker/configs/tiering/remote_store_settings.h"
+#include "command/java_text.h"
 #include "datadir/remote/tiering_settings.h"
 #include "remote_log/settings/open_store.h"
 #include "remote_log/stores/directory_store.h"
@@ -18,6 +20,14 @@ namespace {
 
 constexpr const char* kFromOrigin = "--from";
 constexpr const char* kOwnObjectsFolder = ".cordwood-remote";
+
+// The default interval says nothing, because many server.properties files repeat it.
+bool asks_for_prompt_retention(SettingList& settings) {
+  const broker::Setting* interval = find_setting(settings, "log.retention.check.interval.ms");
+  if (interval == nullptr) return false;
+  const std::optional<std::int64_t> ms = cli::parse_java_long(java_trimmed(interval->value));
+  return ms && DurationMs{*ms} < broker::Config{}.log_retention_check_interval_ms;
+}
 
 }  // namespace
 
@@ -45,8 +55,7 @@ void PreparedData::add_defaults(SettingList& settings) const {
     set_unless_given(offline::kCatalogPartitionsKey, *copy_.catalog_partitions);
   }
   // Prepared data gets older every day, and must not vanish in the middle of a test.
-  if (find_setting(settings, "log.retention.check.interval.ms") == nullptr)
-    set_unless_given("cordwood.retention.on.demand", true);
+  if (!asks_for_prompt_retention(settings)) set_unless_given("cordwood.retention.on.demand", true);
   set_unless_given("offsets.retention.check.interval.ms", INT64_MAX);
   set_unless_given("producer.id.expiration.check.interval.ms", INT32_MAX);
   set_unless_given("transaction.remove.expired.transaction.cleanup.interval.ms", INT32_MAX);

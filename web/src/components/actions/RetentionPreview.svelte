@@ -31,7 +31,7 @@
         ? `, ${bytes(preview.deleted_remote_bytes)} of it in remote storage`
         : ''}. This happens
       {isNever(preview.check_interval_ms)
-        ? 'when retention is requested'
+        ? 'when retention next runs'
         : `within ${duration(preview.check_interval_ms)}`} and cannot be undone.
     </Note>
     <table>
