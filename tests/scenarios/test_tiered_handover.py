@@ -6,6 +6,7 @@ Both products get the same server.properties, which names Kafka's LocalTieredSto
 import copy
 import shutil
 import struct
+import warnings
 
 import harness
 import pytest
@@ -17,6 +18,8 @@ from record_batch import crc32c, read_batches
 from tiered import EARLIEST, LATEST, MAX_TIMESTAMP, SEGMENT_BYTES, Topic, Transactions
 
 pytestmark = [pytest.mark.kafka, pytest.mark.long]
+
+REQUEST_TIMED_OUT = 7
 
 
 def combined_node(folder, product):
@@ -204,6 +207,15 @@ def first_batch(topic, offset, committed=False):
     return result, [batch.data for batch in batches]
 
 
+def lookup_by_time(topic, time):
+    """Kafka occasionally lets a lookup in remote segments time out. A timeout of Cordwood's stays a difference."""
+    listed = topic.list_offset(time)
+    if listed.error == REQUEST_TIMED_OUT and topic.broker.product == KAFKA:
+        warnings.warn(f"retried: Kafka's lookup of {time} in {topic.name} timed out", stacklevel=2)
+        return topic.list_offset(time)
+    return listed
+
+
 def positions(topic):
     """Kafka's -3 ignores remote records, so it is left out."""
     listed = {timestamp: topic.list_offset(timestamp) for timestamp in range(-1, -7, -1) if timestamp != MAX_TIMESTAMP}
@@ -250,7 +262,7 @@ def observe(node, topics):
         "rejected changes": {str(each): remote.alter(each) for each in REJECTED_CHANGES},
         "fetches": {(at, committed): first_batch(remote, at, committed) for at in range(end) for committed in (0, 1)},
         "lookups by time": {
-            (name, time): topics[name].list_offset(time)
+            (name, time): lookup_by_time(topics[name], time)
             for name in ("remote", "partly")
             for time in [0, *list(topics[name].timestamps.values())[::7], 2**62]
         },
@@ -267,7 +279,7 @@ def observe(node, topics):
 
     trimmed.delete_records(27)
     wait_for_deletions(trimmed, 1)
-    seen["DeleteRecords"] = positions(trimmed), trimmed.list_offset(0), metadata_by_segment(trimmed)
+    seen["DeleteRecords"] = positions(trimmed), lookup_by_time(trimmed, 0), metadata_by_segment(trimmed)
 
     paused.change({"remote.log.copy.disable": "true", "local.retention.bytes": None})
     paused.fill(2)
@@ -281,7 +293,7 @@ def observe(node, topics):
     seen["topic deletion"] = metadata_by_segment(deleted), uploaded_files(node, deleted)
 
     tiered.stored_files(node.data.parent / "archive", "lost", ".log")[0].unlink()
-    seen["missing object"] = first_batch(lost, 0), lost.list_offset(0), first_batch(lost, 20)
+    seen["missing object"] = first_batch(lost, 0), lookup_by_time(lost, 0), first_batch(lost, 20)
     seen["copying disabled"] = positions(paused), metadata_by_segment(paused)
     paused.assert_complete()
     return seen
