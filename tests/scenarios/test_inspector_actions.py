@@ -207,6 +207,11 @@ def test_a_secured_member_acts_through_other_leaders_and_coordinators(tmp_path, 
 
         inspector.api(f"cluster/brokers/{stopped}", {"action": "stop"})
         wait_until(lambda: inspector.api("cluster")["offline"] == 1, "a partition without a leader")
+        # That view has the controller's metadata, which the broker may not have applied yet.
+        wait_until(
+            lambda: "has no leader" in (inspector.api("topics/orders")["partitions"][stopped - 1]["problem"] or ""),
+            "the broker to see it",
+        )
         assert "has no leader" in error_of(inspector, "groups/billing/offsets", future, 409)
         path = "topics/orders/records/deletion"
         emptied = inspector.api(path, {"confirm": "orders"})
