@@ -1,6 +1,7 @@
 // The leader's side of replication, with real followers and a real controller.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <string>
 #include <vector>
 
@@ -52,12 +53,21 @@ class LeaderTest : public testing::Test {
   Pending<ProduceResponse> send_idempotent_to(const TopicPartition& partition, std::int32_t sequence,
                                               DurationMs timeout, SimulatedClient* client) {
     record::BatchOptions options;
-    options.producer_id = 4000;
+    options.producer_id = producer_id_;
     options.producer_epoch = 0;
     options.base_sequence = sequence;
     const ByteVector batch = make_batch({std::to_string(sequence)}, cluster_.scheduler().now(), options);
     return cluster_.send<ProduceResponse>(1, produce_request(partition, batch, Acks::all, timeout), kProduceVersion,
                                           client);
+  }
+
+  // Makes broker 1 the leader again, without restarting it.
+  void return_leadership() {
+    cluster_.stop(3);
+    cluster_.stop(2);
+    cluster_.start(2);
+    wait_for_isr({1, 2});
+    ASSERT_EQ(cluster_.leader(orders_), 1);
   }
 
   // Restarts a follower, which then registers as a Kafka broker does.
@@ -117,6 +127,7 @@ class LeaderTest : public testing::Test {
       {.settings = {{"replica.lag.time.max.ms", "4000"},
                     {"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}}}};
   const TopicPartition orders_ = cluster_.create_topic("orders", {{1, 2, 3}}, {{"min.insync.replicas", "2"}});
+  std::int64_t producer_id_ = 4000;
 };
 
 TEST_F(LeaderTest, AWriteWaitsForALaggingFollowerUntilTheControllerRemovesIt) {
@@ -272,21 +283,66 @@ TEST_F(LeaderTest, BatchesAfterARejectedOneGetItsErrorInsteadOfASequenceError) {
   cluster_.stop(1);
   cluster_.start(1);
   cluster_.wait_until_in_sync(orders_);
-  EXPECT_EQ(error_of(send_idempotent(1, {30'000})), ErrorCode::NOT_LEADER_OR_FOLLOWER);
-  cluster_.stop(3);
-  cluster_.stop(2);
-  cluster_.start(2);
-  wait_for_isr({1, 2});
-  ASSERT_EQ(cluster_.leader(orders_), 1);
+  SimulatedClient& client = cluster_.connect();
+  EXPECT_EQ(error_of(send_idempotent(1, {30'000}, &client)), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  return_leadership();
 
-  EXPECT_EQ(error_of(send_idempotent(2, {30'000})), ErrorCode::NOT_LEADER_OR_FOLLOWER);
-  EXPECT_EQ(error_of(send_idempotent(3, {30'000})), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(error_of(send_idempotent(2, {30'000}, &client)), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(error_of(send_idempotent(3, {30'000}, &client)), ErrorCode::NOT_LEADER_OR_FOLLOWER);
   // A producer that has given up the first batch must learn of the gap.
-  EXPECT_EQ(error_of(send_idempotent(2, {30'000})), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+  EXPECT_EQ(error_of(send_idempotent(2, {30'000}, &client)), ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
   for (std::int32_t sequence = 1; sequence <= 3; ++sequence) {
-    EXPECT_EQ(error_of(send_idempotent(sequence, {30'000})), ErrorCode::NONE);
+    EXPECT_EQ(error_of(send_idempotent(sequence, {30'000}, &client)), ErrorCode::NONE);
   }
   EXPECT_EQ(cluster_.consume(orders_), (Values{"first", "0", "1", "2", "3"}));
+}
+
+TEST_F(LeaderTest, NoBatchTakesThePlaceOfPipelinedBatchesThatAFullDiskRejected) {
+  // A leader with followers would hand the partition over.
+  const TopicPartition alone = cluster_.create_topic("alone", {{1}});
+  cluster_.produce(alone, {"first"});
+  SimulatedClient& client = cluster_.connect();
+  const auto send = [&](std::int32_t sequence) { return send_idempotent_to(alone, sequence, {30'000}, &client); };
+  const auto set_free_space = [&](std::int64_t bytes, bool is_short) {
+    cluster_.machine(1).disk().set_space({.total = {100 * GiB}, .available = {bytes}});
+    cluster_.wait_until([&] { return cluster_.log(1, alone).is_short_of_space() == is_short; });
+  };
+
+  // A new producer starts with sequence 0. One that the log has forgotten continues with any other.
+  for (const std::int32_t start : {0, 10}) {
+    producer_id_ += 1;
+    const Offset end = cluster_.log(1, alone).log_end_offset();
+    set_free_space(MiB, true);
+    cluster_.machine(1).freeze();
+    const std::array rejected = {send(start), send(start + 1)};
+    cluster_.run_for({100});
+    cluster_.machine(1).thaw();
+    for (const auto& write : rejected) EXPECT_EQ(error_of(write), ErrorCode::KAFKA_STORAGE_ERROR);
+
+    set_free_space(50 * GiB, false);
+    EXPECT_EQ(error_of(send(start + 2)), ErrorCode::KAFKA_STORAGE_ERROR);
+    EXPECT_EQ(cluster_.log(1, alone).log_end_offset(), end);
+    for (const std::int32_t step : {0, 1, 2}) EXPECT_EQ(error_of(send(start + step)), ErrorCode::NONE);
+  }
+  EXPECT_EQ(cluster_.consume(alone), (Values{"first", "0", "1", "2", "10", "11", "12"}));
+}
+
+TEST_F(LeaderTest, NoBatchTakesThePlaceOfAFirstBatchThatWasTruncated) {
+  SimulatedClient& client = cluster_.connect();
+  cluster_.isolate(1);
+  const auto first = send_idempotent(0, {100'000}, &client);
+  cluster_.wait_until([&] { return cluster_.leader(orders_) == 2; });
+  cluster_.produce(orders_, {"second"});
+  cluster_.heal();
+  EXPECT_EQ(error_of(first), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  cluster_.wait_until_in_sync(orders_);
+  return_leadership();
+
+  EXPECT_EQ(error_of(send_idempotent(1, {30'000}, &client)), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  for (const std::int32_t sequence : {0, 1}) {
+    EXPECT_EQ(error_of(send_idempotent(sequence, {30'000}, &client)), ErrorCode::NONE);
+  }
+  EXPECT_EQ(cluster_.consume(orders_), (Values{"first", "second", "0", "1"}));
 }
 
 TEST_F(LeaderTest, AnExpansionWhoseResponseIsLateHoldsTheHighWatermark) {

@@ -54,7 +54,7 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
                                                                            entry.topic->topic_id, located)
                                   : authorise(call_.exchange(), Operation::write, Resource::topic, entry.topic->name);
       entry.partition = std::move(located.partition);
-      const ErrorCode inherited = context_.first_batches.admit(entry);
+      const ErrorCode inherited = context_.rejected_batches.admit(call_.exchange().peer(), entry);
       ErrorCode error = verdict == Verdict::denied ? ErrorCode::TOPIC_AUTHORIZATION_FAILED : located.error;
       if (error == ErrorCode::NONE) error = inherited;
       if (error != ErrorCode::NONE) call_.reject(entry, error);
@@ -106,14 +106,16 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
       return take_results();
     }
     // These are decided first, because add() may run the further steps. While a disk is stalled, the next requests stay
-    // in their socket.
+    // in their socket. So do those after a producer's first batch, because the log would accept them without it.
     Exchange& exchange = call_.exchange();
     Executor& loop = exchange.loop();
     const bool has_no_response = call_.acks() == ProduceCall::kAcksNone;
-    const auto waits_for_disk = [](const ValidBatch& batch) {
-      return batch.partition().append_may_wait(ByteCount{std::ssize(batch.validated.batch)});
+    const auto holds_back_next = [](const ValidBatch& batch) {
+      const record::BatchHeader& header = batch.validated.header;
+      return (header.has_producer_id() && header.base_sequence == 0) ||
+             batch.partition().append_may_wait(ByteCount{std::ssize(batch.validated.batch)});
     };
-    const bool allows_pipelining = may_start_next_request() && std::ranges::none_of(batches_, waits_for_disk);
+    const bool allows_pipelining = may_start_next_request() && std::ranges::none_of(batches_, holds_back_next);
 
     context_.gatherer.add(loop, {.batches = batches_,
                                  .held_bytes = exchange.body().size() + rebuilt_bytes_of(batches_),

@@ -582,6 +582,17 @@ TEST_F(ProduceTest, NoBatchOvertakesAFirstBatchThatFailed) {
   EXPECT_EQ(log_end("late"), 8);
 }
 
+TEST_F(ProduceTest, NorABatchOfAProducerThatTheLogHasForgotten) {
+  const auto send = [&](std::int32_t sequence) {
+    return produce(batch(idempotent(7, 0, sequence)), kNames, 1, "late").error_code;
+  };
+  EXPECT_EQ(send(100), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+  broker_.create_topic("late", 1);
+  EXPECT_EQ(send(102), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+  for (const std::int32_t sequence : {100, 102, 104}) EXPECT_EQ(send(sequence), ErrorCode::NONE) << sequence;
+  EXPECT_EQ(log_end("late"), 6);
+}
+
 TEST_F(ProduceTest, AFirstBatchThatWentToAnotherLeaderCostsOneRetry) {
   const auto send = [&](std::int32_t sequence) {
     return produce(batch(idempotent(7, 0, sequence)), kNames, 1, "late").error_code;

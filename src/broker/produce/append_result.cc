@@ -44,12 +44,12 @@ void set_append_error(ProduceCall& call, const ValidBatch& batch) {
   }
 
   RejectedBatches& rejected = call.context().rejected_batches;
+  const protocol::Peer& peer = call.exchange().peer();
   const record::BatchHeader& header = batch.validated.header;
   if (appended.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) {
-    result.error_code = rejected.take_error_before(batch.entry->index(), header).value_or(appended.code);
+    result.error_code = rejected.take_error_before(peer, *batch.entry, header).value_or(appended.code);
   }
-  rejected.add(batch.entry->index(), header, result.error_code);
-  call.context().first_batches.note_failure(*batch.entry, result.error_code);
+  rejected.add(peer, *batch.entry, header, result.error_code);
 }
 
 }  // namespace
@@ -64,17 +64,15 @@ std::optional<ProduceWait> take_append_result(ProduceCall& call, const ValidBatc
 
   const ClusterRole& role = call.context().role;
   const ErrorCode error = batch.entry->result->error_code;
-  ProduceWait wait{batch.entry, appended.leader_epoch, appended.flush_to.has_value()};
+  ProduceWait wait{batch.entry, batch.validated.header, appended.leader_epoch, appended.flush_to.has_value()};
   if (error == ErrorCode::NONE && call.acks() == ProduceCall::kAcksAll && role.has_followers()) {
     // A duplicate waits too: its first append may not be replicated yet.
     const Offset end = next(appended.last_offset);
     if (batch.partition().replication_outcome(appended.leader_epoch, end) != ErrorCode::NONE) wait.replicate_to = end;
   }
-  if (error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && call.acks() != ProduceCall::kAcksNone &&
-      role.searches_forgotten_batches()) {
-    wait.search = batch.validated.header;
-  }
-  if (!wait.needs_flush && !wait.replicate_to && !wait.search) return std::nullopt;
+  wait.needs_search = error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && call.acks() != ProduceCall::kAcksNone &&
+                      role.searches_forgotten_batches();
+  if (!wait.needs_flush && !wait.replicate_to && !wait.needs_search) return std::nullopt;
   return wait;
 }
 

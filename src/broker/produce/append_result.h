@@ -13,13 +13,14 @@ namespace cordwood::broker {
 // What a partition's result waits for.
 struct ProduceWait {
   const ProduceEntry* entry = nullptr;
+  record::BatchHeader batch;  // a copy, because the request's frame is released during the wait
   LeaderEpoch appended_in;
   // flush.messages has made a flush due. This has no deadline, because in Kafka it is part of the append.
   bool needs_flush = false;
   // With acks=all, the high watermark has yet to reach this. The records stay in the log if it never does.
   std::optional<Offset> replicate_to = std::nullopt;
   // The batch was rejected, but may be the retry of a forgotten one (replication/leader/forgotten_batches.h).
-  std::optional<record::BatchHeader> search = std::nullopt;
+  bool needs_search = false;
 };
 
 // Sets the result of the batch's entry from `batch.appended`. Returns nullopt if that result is final.

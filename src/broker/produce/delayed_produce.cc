@@ -28,12 +28,12 @@ class DelayedProduce final : public DelayedOperation {
         deadline_(call.context().env.clock.monotonic() + to_ns(DurationMs{std::max(call.request().timeout_ms, 0)})) {}
 
   void begin() {
-    for (const ProduceWait& each : waits_) running_ += each.needs_flush || each.search ? 1 : 0;
+    for (const ProduceWait& each : waits_) running_ += each.needs_flush || each.needs_search ? 1 : 0;
     wait();
     for (ProduceWait& each : waits_) {
       if (each.needs_flush) {
         start_flush(each);
-      } else if (each.search) {
+      } else if (each.needs_search) {
         start_search(each);
       }
     }
@@ -63,7 +63,7 @@ class DelayedProduce final : public DelayedOperation {
   void start_search(ProduceWait& wait) {
     const std::shared_ptr<Partition>& partition = wait.entry->partition;
     // The task may outlive this operation, so it uses `this` and `wait` only on the loop, after locking `weak`.
-    const auto search = [this, weak = weak_from_this(), &loop = loop(), &wait, partition, retry = *wait.search] {
+    const auto search = [this, weak = weak_from_this(), &loop = loop(), &wait, partition, retry = wait.batch] {
       if (weak.expired()) return;
       loop.post([this, weak, &wait, found = find_forgotten_batch(*partition->log(), retry)] {
         const auto alive = weak.lock();
@@ -85,7 +85,7 @@ class DelayedProduce final : public DelayedOperation {
     ++remote_searches_;
     const std::shared_ptr<Partition>& partition = wait.entry->partition;
     const auto search = [this, weak = weak_from_this(), &loop = loop(), &wait, partition,
-                         retry = *wait.search](RemotePartition& remote) {
+                         retry = wait.batch](RemotePartition& remote) {
       if (weak.expired()) return;
       loop.post([this, weak, &wait, found = find_forgotten_remote_batch(*partition->log(), remote, retry)] {
         const auto alive = weak.lock();
@@ -104,7 +104,7 @@ class DelayedProduce final : public DelayedOperation {
     const ErrorCode role = entry.partition->replication_outcome(wait.appended_in, Offset{0}).value_or(ErrorCode::NONE);
     if (role != ErrorCode::NONE) return call_.fail(entry, role);
     if (!found) return call_.fail(entry, ErrorCode::KAFKA_STORAGE_ERROR);
-    wait.search.reset();
+    wait.needs_search = false;
     const std::optional<storage::CachedBatch>& batch = *found;
     if (!batch) return;
     entry.result->error_code = ErrorCode::NONE;
@@ -167,8 +167,13 @@ class DelayedProduce final : public DelayedOperation {
         result.base_offset = -1;
         result.log_append_time_ms = -1;
         result.log_start_offset = -1;
-      } else if (each.replicate_to || (each.search && result.error_code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)) {
+      } else if (each.replicate_to ||
+                 (each.needs_search && result.error_code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)) {
         call_.fail(entry, unfinished);
+      }
+      // The broker may truncate the batch as a follower, and lead again before the next one arrives.
+      if (result.error_code == ErrorCode::NOT_LEADER_OR_FOLLOWER) {
+        call_.context().rejected_batches.add(call_.exchange().peer(), entry, each.batch, result.error_code);
       }
     }
     respond_();

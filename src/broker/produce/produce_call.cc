@@ -31,13 +31,12 @@ void ProduceCall::fail(const ProduceEntry& entry, ErrorCode error) {
 
 void ProduceCall::reject(const ProduceEntry& entry, ErrorCode error) {
   fail(entry, error);
-  context_.first_batches.note_failure(entry, error);
   // A partition counts the batches that reach its log by itself. Kafka does not count a request that it rejects before
   // it looks for the log.
   const bool is_counted = error != ErrorCode::TOPIC_AUTHORIZATION_FAILED && error != ErrorCode::INVALID_REQUIRED_ACKS;
   if (entry.partition && is_counted) entry.partition->count_produce_requests(1, error);
   if (const auto header = peek_batch_header(entry.records())) {
-    context_.rejected_batches.add(entry.index(), *header, error);
+    context_.rejected_batches.add(exchange_.peer(), entry, *header, error);
   }
 }
 

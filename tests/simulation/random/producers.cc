@@ -28,9 +28,8 @@ class IdempotentProducer final : public Actor {
 
  private:
   void write_burst() {
-    // A broker accepts any sequence from an unknown producer, so the second batch could overtake a rejected first one.
     // After a kill, a single node recognizes only the last batch as a duplicate, as Kafka does.
-    const bool is_pipelined = next_.base_sequence > 0 && !world_.cluster.is_single_node() && world_.one_in(3);
+    const bool is_pipelined = !world_.cluster.is_single_node() && world_.one_in(3);
     for (std::int64_t count = is_pipelined ? world_.between(2, 5) : 1; count > 0; --count) {
       unacknowledged_.push_back(new_batch({.partition = partition_}, next_));
       next_.base_sequence += unacknowledged_.back().records;
