@@ -31,6 +31,7 @@ HEADERS = {
     "boost/json.hpp": BOOST,
     "cjose/cjose.h": "libcjose-dev",
     "fmt/format.h": "libfmt-dev",
+    "google/protobuf/compiler/parser.h": "libprotoc-dev",
     "google/protobuf/descriptor.h": "libprotobuf-dev",
     "jansson.h": "libjansson-dev",
     "jemalloc/jemalloc.h": "libjemalloc-dev",

@@ -11,6 +11,7 @@ packages=(
   libboost1.81-dev libboost-json1.81-dev libboost-json1.81.0 libboost-container1.81-dev libboost-container1.81.0
   libfmt-dev libfmt9 libjemalloc-dev liblz4-dev liblz4-1 libre2-dev libsnappy-dev libsnappy1v5 libssl-dev
   libzstd-dev libzstd1 zlib1g-dev zlib1g libdeflate-dev libdeflate0 libcjose-dev libjansson-dev libprotobuf-dev
+  libprotoc-dev
 )
 [ "$(cat "$sysroot/.complete" 2>/dev/null)" != "${packages[*]}" ] || [ ! -f "$sysroot/.sources" ] || exit 0
 

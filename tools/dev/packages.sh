@@ -57,7 +57,7 @@ declare -A evidence=(
   [libbenchmark-dev]=benchmark/benchmark.h [ninja-build]=ninja [pkgconf]=pkg-config [clang-19]=clang++-19
   [libclang-rt-19-dev]=clang++-19 [llvm-19]=llvm-symbolizer-19 [python3-clang-19]=clang++-19 [binutils]=objcopy
   [iproute2]=ip [procps]=pgrep [ca-certificates]=openssl [netcat-traditional]=nc [g++-aarch64-linux-gnu]=aarch64-linux-gnu-g++
-  [libprotobuf-dev]=google/protobuf/descriptor.h
+  [libprotobuf-dev]=google/protobuf/descriptor.h [libprotoc-dev]=google/protobuf/compiler/parser.h
 )
 
 # is_present CHOICE

@@ -4,7 +4,7 @@
 libraries=(
   "libboost1.81-dev|libboost-dev" "libboost-json1.81-dev|libboost-json-dev" libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev
   libdeflate-dev libfmt-dev libjemalloc-dev libre2-dev libssl-dev libxxhash-dev libcjose-dev libjansson-dev
-  libprotobuf-dev
+  libprotobuf-dev libprotoc-dev
 )
 
 # need_build [CHOICE...]: what every build needs, and further packages. One call of apt is faster than several.
