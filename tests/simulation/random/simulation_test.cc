@@ -151,18 +151,19 @@ TEST(Simulation, TheSameSeedGivesTheSameHistory) {
   EXPECT_EQ(run_seed(kFirstTieredSeed).digest, run_seed(kFirstTieredSeed).digest);
 }
 
-// The first violation among the seeds that RandomFaults passes without the bug.
+// The first violation among the seeds that RandomFaults passes without the bug. A cluster that merely fails to recover
+// does not count, so the search goes on.
 std::optional<Invariant> first_violation(PlantedBug bug) {
   for (std::uint64_t seed = 1; seed <= kParts * kShortSeedsPerPart; ++seed) {
     const RunResult result = run_seed(seed, bug);
     if (!result.violation) continue;
     std::cerr << result.report.substr(0, result.report.find('\n') + 1);
-    return result.violation->invariant;
+    if (result.violation->invariant != Invariant::cluster_recovers) return result.violation->invariant;
   }
   return std::nullopt;
 }
 
-// Any invariant that means lost or changed records. A cluster that merely fails to recover does not count.
+// Any invariant that means lost or changed records.
 auto finds_damage() {
   return testing::Optional(testing::AnyOf(Invariant::acknowledged_is_kept, Invariant::visible_is_final,
                                           Invariant::candidates_are_complete, Invariant::replicas_are_identical));
