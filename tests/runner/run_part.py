@@ -7,7 +7,6 @@ A failed test is an outcome. The exit code is 1 only if the part could not run.
 import argparse
 import json
 import os
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -41,12 +40,14 @@ def table_errors(tiers, part, tests):
 
 
 def run(part, build, tests, jobs, only):
-    numbers = [str(n) for n, test in enumerate(tests, 1) if part.patterns(test) and matches(only, test)]
-    if not numbers:
+    chosen = {str(n): test for n, test in enumerate(tests, 1) if part.patterns(test) and matches(only, test)}
+    if not chosen:
         sys.exit(f"no test of the part '{part.name}' matches '{only}'; tests/tiers.toml lists the names")
     reports = build / "reports"
-    shutil.rmtree(reports, ignore_errors=True)
-    reports.mkdir()
+    reports.mkdir(exist_ok=True)
+    # The other reports may belong to a part that is running in the same tree.
+    for test in chosen.values():
+        (reports / f"{test}.xml").unlink(missing_ok=True)
     times = build / f"times-{part.name}.xml"
     times.unlink(missing_ok=True)
     environment = {**os.environ, "CORDWOOD_PART": part.name} | ({"CORDWOOD_LONG": "1"} if part.runs_full_size() else {})
@@ -55,7 +56,7 @@ def run(part, build, tests, jobs, only):
         "--test-dir",
         build,
         "-I",
-        ",".join(["0,0,0", *numbers]),
+        ",".join(["0,0,0", *chosen]),
         "-j",
         str(jobs),
         "--output-on-failure",
