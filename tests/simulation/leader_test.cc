@@ -327,18 +327,25 @@ TEST_F(LeaderTest, NoBatchTakesThePlaceOfPipelinedBatchesThatAFullDiskRejected) 
   EXPECT_EQ(cluster_.consume(alone), (Values{"first", "0", "1", "2", "10", "11", "12"}));
 }
 
-TEST_F(LeaderTest, NoBatchTakesThePlaceOfAFirstBatchThatWasTruncated) {
+// The parameter is the error with which the truncated batch's wait ends.
+class TruncatedBatchTest : public LeaderTest, public testing::WithParamInterface<ErrorCode> {};
+
+INSTANTIATE_TEST_SUITE_P(After, TruncatedBatchTest,
+                         testing::Values(ErrorCode::NOT_LEADER_OR_FOLLOWER, ErrorCode::REQUEST_TIMED_OUT));
+
+TEST_P(TruncatedBatchTest, NoBatchTakesItsPlace) {
+  const ErrorCode error = GetParam();
   SimulatedClient& client = cluster_.connect();
   cluster_.isolate(1);
-  const auto first = send_idempotent(0, {100'000}, &client);
+  const auto first = send_idempotent(0, {error == ErrorCode::REQUEST_TIMED_OUT ? 200 : 100'000}, &client);
   cluster_.wait_until([&] { return cluster_.leader(orders_) == 2; });
   cluster_.produce(orders_, {"second"});
   cluster_.heal();
-  EXPECT_EQ(error_of(first), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(error_of(first), error);
   cluster_.wait_until_in_sync(orders_);
   return_leadership();
 
-  EXPECT_EQ(error_of(send_idempotent(1, {30'000}, &client)), ErrorCode::NOT_LEADER_OR_FOLLOWER);
+  EXPECT_EQ(error_of(send_idempotent(1, {30'000}, &client)), error);
   for (const std::int32_t sequence : {0, 1}) {
     EXPECT_EQ(error_of(send_idempotent(sequence, {30'000}, &client)), ErrorCode::NONE);
   }

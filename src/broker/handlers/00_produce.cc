@@ -26,6 +26,15 @@ namespace {
 
 using protocol::ErrorCode;
 
+// Whether the connection's next request has to wait for the outcome of the batch's append.
+bool must_be_appended_first(const ValidBatch& batch) {
+  // While a disk is stalled, the next requests stay in their socket.
+  if (batch.partition().append_may_wait(ByteCount{std::ssize(batch.validated.batch)})) return true;
+  // A log that does not know the producer accepts any batch, so RejectedBatches must learn of a failure first.
+  const record::BatchHeader& header = batch.validated.header;
+  return header.has_producer_id() && (header.base_sequence == 0 || batch.partition().log()->is_short_of_space());
+}
+
 // Takes one request through its steps: authorize, validate, append, wait, respond. Each step ends by starting the next,
 // at once or from a callback that owns the handler. They run on the connection's loop or on the request worker.
 class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
@@ -105,17 +114,11 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
       }
       return take_results();
     }
-    // These are decided first, because add() may run the further steps. While a disk is stalled, the next requests stay
-    // in their socket. So do those after a producer's first batch, because the log would accept them without it.
+    // These are decided first, because add() may run the further steps.
     Exchange& exchange = call_.exchange();
     Executor& loop = exchange.loop();
     const bool has_no_response = call_.acks() == ProduceCall::kAcksNone;
-    const auto holds_back_next = [](const ValidBatch& batch) {
-      const record::BatchHeader& header = batch.validated.header;
-      return (header.has_producer_id() && header.base_sequence == 0) ||
-             batch.partition().append_may_wait(ByteCount{std::ssize(batch.validated.batch)});
-    };
-    const bool allows_pipelining = may_start_next_request() && std::ranges::none_of(batches_, holds_back_next);
+    const bool allows_pipelining = may_start_next_request() && std::ranges::none_of(batches_, must_be_appended_first);
 
     context_.gatherer.add(loop, {.batches = batches_,
                                  .held_bytes = exchange.body().size() + rebuilt_bytes_of(batches_),

@@ -44,6 +44,12 @@ class DelayedProduce final : public DelayedOperation {
  private:
   enum class Deadline : std::uint8_t { not_set, set, passed };
 
+  // The broker may truncate the batch as a follower, and lead again before the producer's next batch arrives.
+  void fail(const ProduceWait& wait, ErrorCode error) {
+    call_.fail(*wait.entry, error);
+    call_.context().rejected_batches.add(call_.exchange().peer(), *wait.entry, wait.batch, error);
+  }
+
   void start_flush(ProduceWait& wait) {
     const auto flushed = [this, weak = weak_from_this(), &wait](const Result<void>& result) {
       const auto alive = weak.lock();
@@ -102,8 +108,8 @@ class DelayedProduce final : public DelayedOperation {
     const ProduceEntry& entry = *wait.entry;
     // The result is void if the log was a follower's meanwhile.
     const ErrorCode role = entry.partition->replication_outcome(wait.appended_in, Offset{0}).value_or(ErrorCode::NONE);
-    if (role != ErrorCode::NONE) return call_.fail(entry, role);
-    if (!found) return call_.fail(entry, ErrorCode::KAFKA_STORAGE_ERROR);
+    if (role != ErrorCode::NONE) return fail(wait, role);
+    if (!found) return fail(wait, ErrorCode::KAFKA_STORAGE_ERROR);
     wait.needs_search = false;
     const std::optional<storage::CachedBatch>& batch = *found;
     if (!batch) return;
@@ -138,7 +144,7 @@ class DelayedProduce final : public DelayedOperation {
       }
       if (!outcome) continue;
       each.replicate_to.reset();
-      if (*outcome != ErrorCode::NONE) call_.fail(*each.entry, *outcome);
+      if (*outcome != ErrorCode::NONE) fail(each, *outcome);
     }
     return watched_ == nullptr;
   }
@@ -163,17 +169,13 @@ class DelayedProduce final : public DelayedOperation {
       if (each.needs_flush) {
         // A flush also fails on a healthy disk, if the topic is deleted or the replica is moved away meanwhile.
         const bool is_gone = entry.partition->check_leader(-1) == ErrorCode::NOT_LEADER_OR_FOLLOWER;
-        call_.fail(entry, is_gone ? ErrorCode::NOT_LEADER_OR_FOLLOWER : ErrorCode::KAFKA_STORAGE_ERROR);
+        fail(each, is_gone ? ErrorCode::NOT_LEADER_OR_FOLLOWER : ErrorCode::KAFKA_STORAGE_ERROR);
         result.base_offset = -1;
         result.log_append_time_ms = -1;
         result.log_start_offset = -1;
       } else if (each.replicate_to ||
                  (each.needs_search && result.error_code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)) {
-        call_.fail(entry, unfinished);
-      }
-      // The broker may truncate the batch as a follower, and lead again before the next one arrives.
-      if (result.error_code == ErrorCode::NOT_LEADER_OR_FOLLOWER) {
-        call_.context().rejected_batches.add(call_.exchange().peer(), entry, each.batch, result.error_code);
+        fail(each, unfinished);
       }
     }
     respond_();
