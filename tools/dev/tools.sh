@@ -215,7 +215,7 @@ need_long_clients() {
     touch "$tools/old-clients/.complete"
   fi
   need_command go golang-go ca-certificates
-  local go=go source=tests/scenarios/clients/go wanted toolchain
+  local source=tests/scenarios/clients/go wanted toolchain
   wanted=go$(sed -n 's/^go //p' "$source/go.mod")
   if ! printf '%s\n' "$wanted" "$(cd / && go env GOVERSION)" | sort -CV; then
     # Debian's Go is too old for these clients, but it can fetch the Go project's own toolchain, which is a Go module.
@@ -224,9 +224,10 @@ need_long_clients() {
     (cd / && go mod download "$toolchain")
     toolchain=$(cd / && go env GOMODCACHE)/$toolchain
     chmod +x "$toolchain"/bin/* "$toolchain"/pkg/tool/*/*
-    go=$toolchain/bin/go
+    # The test of examples/flights looks for it on the path.
+    export PATH=$toolchain/bin:$PATH
   fi
-  step "building the Go clients" env CGO_ENABLED=0 "$go" build -C "$source" -buildvcs=false -o "$tools/go-client-driver" .
+  step "building the Go clients" env CGO_ENABLED=0 go build -C "$source" -buildvcs=false -o "$tools/go-client-driver" .
 }
 
 # Older releases of Apache Kafka, whose controllers the long scenarios use: build/tools/old-kafka/VERSION.
