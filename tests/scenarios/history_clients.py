@@ -19,7 +19,7 @@ import uuid
 
 from applications import LIBRDKAFKA_SETTINGS, NO_REBOOTSTRAP, READER_SETTINGS, SEED
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
-from coordinator_watch import CoordinatorWatch
+from coordinator_watch import GROUP_KEY, CoordinatorWatch
 from history_checker import Outcome, Transaction, Write
 
 PARTITIONS = {"events": 4, "latest": 2, "copies": 2}
@@ -72,7 +72,7 @@ class Client:
         self.random = random.Random(f"{SEED} {name}")
         self.stopping = False
         self.producer = None
-        self.coordinators = None  # Only a copier in a cluster has a CoordinatorWatch.
+        self.coordinators = None  # Only a copier has a CoordinatorWatch.
         self.coordinators_used_at = time.monotonic()
 
     def note(self, *event):
@@ -128,7 +128,7 @@ class Client:
                 else:
                     self.note("error", "stuck in send_offsets_to_transaction although no coordinator has left")
 
-        if self.coordinators:
+        if self.is_in_cluster:
             threading.Thread(target=watch, daemon=True).start()
         try:
             yield
@@ -237,8 +237,9 @@ class Copier(Client):
             **({"session.timeout.ms": 2000, "heartbeat.interval.ms": 100} if protocol == "classic" else {}),
         }
         self.batch = []
-        if self.is_in_cluster:
-            self.coordinators = CoordinatorWatch(address, GROUP, name)
+        self.coordinators = CoordinatorWatch(address, GROUP, name)
+        self.subscribed_at = None
+        self.has_lost_offsets = False
 
     def on_revoke(self, _consumer, partitions):
         revoked = {p.partition for p in partitions}
@@ -247,18 +248,27 @@ class Copier(Client):
     def run(self):
         while not self.stopping:
             self.start_producer()
-            self.batch = []
+            self.batch, self.has_lost_offsets, self.subscribed_at = [], False, time.monotonic()
             with contextlib.closing(Consumer(self.consumer_settings)) as consumer:
                 consumer.subscribe(["events"], on_revoke=self.on_revoke)
                 # After a commit with an unknown outcome, only the group's offsets can tell where to go on.
-                while not self.stopping and self.copy_batch(consumer) != Outcome.UNKNOWN:
+                while not self.stopping and not self.is_stalled() and self.copy_batch(consumer) != Outcome.UNKNOWN:
                     pass
+
+    def is_stalled(self):
+        """librdkafka 2.16 never repeats an OffsetFetch that got NOT_COORDINATOR, so its partitions are never read.
+
+        This is https://github.com/confluentinc/librdkafka/issues/5586, and it happens with Kafka too. The consumer is
+        replaced only if the group's coordinator has left. Otherwise the broker's error was wrong, and the test fails.
+        """
+        return self.has_lost_offsets and self.coordinators.has_left_since(self.subscribed_at, [GROUP_KEY])
 
     def copy_batch(self, consumer):
         """Returns the Outcome, or None if there was nothing to copy. An aborted batch is kept for the next call."""
         while (message := consumer.poll(0 if self.batch else 0.1)) is not None:
             if message.error():
                 self.note_error("poll", message.error())
+                self.has_lost_offsets |= message.error().str().startswith("Failed to fetch committed offset")
                 if self.is_in_cluster and message.error().code() == KafkaError._FATAL:
                     # As in Kafka, an expelled KIP-848 member gets this error once the group has become a classic one.
                     if "group id does not exist" in message.error().str() and self.coordinators.has_classic_group():
