@@ -2,7 +2,9 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <cerrno>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "broker/broker.h"
@@ -325,6 +327,66 @@ TEST_F(LeaderTest, NoBatchTakesThePlaceOfPipelinedBatchesThatAFullDiskRejected) 
     for (const std::int32_t step : {0, 1, 2}) EXPECT_EQ(error_of(send(start + step)), ErrorCode::NONE);
   }
   EXPECT_EQ(cluster_.consume(alone), (Values{"first", "0", "1", "2", "10", "11", "12"}));
+}
+
+// The parameter is the first sequence: 0 for a new producer, and any other for one that the log has forgotten.
+class UnknownProducerTest : public LeaderTest, public testing::WithParamInterface<std::int32_t> {};
+
+INSTANTIATE_TEST_SUITE_P(From, UnknownProducerTest, testing::Values(0, 10));
+
+TEST_P(UnknownProducerTest, OnlyItsFirstBatchIsWrittenAlone) {
+  const TopicPartition alone = cluster_.create_topic("alone", {{1}});
+  cluster_.produce(alone, {"first"});
+  Machine& machine = cluster_.machine(1);
+  SimulatedClient& client = cluster_.connect();
+  machine.freeze();
+  std::vector<Pending<ProduceResponse>> writes;
+  for (const std::int32_t step : {0, 1, 2, 3}) {
+    writes.push_back(send_idempotent_to(alone, GetParam() + step, {30'000}, &client));
+  }
+  cluster_.run_for({50});
+  int file_writes = 0;
+  machine.disk_faults().before_each_call([&](io::FileCall call, const std::string& path) {
+    if (call == io::FileCall::write && path.contains("alone-0") && path.contains(".log")) ++file_writes;
+  });
+  machine.thaw();
+  for (const auto& write : writes) EXPECT_EQ(error_of(write), ErrorCode::NONE);
+  machine.disk_faults().before_each_call(nullptr);
+  EXPECT_EQ(file_writes, 2);
+}
+
+TEST_P(UnknownProducerTest, NoBatchTakesThePlaceOfAFirstBatchThatFailsOnTheIoPool) {
+  const TopicPartition alone = cluster_.create_topic("alone", {{1}}, {{"segment.bytes", "1048576"}});
+  // The segment has space for one more small batch, but not for two. So two that arrive together go to the I/O pool.
+  cluster_.produce(alone, {std::string(MiB - 245, 'v')});
+  cluster_.produce(alone, {"small"});
+  Machine& machine = cluster_.machine(1);
+  SimulatedClient& client = cluster_.connect();
+  const auto send = [&](std::int32_t step) { return send_idempotent_to(alone, GetParam() + step, {30'000}, &client); };
+  // The first write to the new segment fails, but the log stays usable.
+  bool is_armed = false;
+  machine.disk_faults().before_each_call([&](io::FileCall call, const std::string& path) {
+    if (call != io::FileCall::write || !path.contains("03.log") || std::exchange(is_armed, true)) return;
+    machine.disk_faults().arm({.counted = io::FileCall::write, .fail_at = 1, .sys_errno = ENOMEM});
+  });
+
+  machine.stall(Thread::io, {500});
+  machine.freeze();
+  const auto other = cluster_.send_produce(1, alone, {"other"}, Acks::all, {30'000}, &client);
+  const auto first = send(0);
+  cluster_.run_for({50});
+  machine.thaw();
+  cluster_.run_for({50});
+  EXPECT_EQ(cluster_.log(1, alone).log_end_offset(), Offset{2}) << "both wait for the pool";
+  const auto second = send(1);
+  EXPECT_EQ(error_of(other), ErrorCode::NONE);
+  EXPECT_EQ(error_of(first), ErrorCode::KAFKA_STORAGE_ERROR);
+  EXPECT_EQ(error_of(second), ErrorCode::KAFKA_STORAGE_ERROR);
+  machine.disk_faults().before_each_call(nullptr);
+
+  EXPECT_EQ(cluster_.log(1, alone).log_end_offset(), Offset{3});
+  for (const std::int32_t step : {0, 1}) EXPECT_EQ(error_of(send(step)), ErrorCode::NONE);
+  EXPECT_EQ(cluster_.log(1, alone).log_end_offset(), Offset{5});
 }
 
 // The parameter is the error with which the truncated batch's wait ends.

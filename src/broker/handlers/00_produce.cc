@@ -30,9 +30,10 @@ using protocol::ErrorCode;
 bool must_be_appended_first(const ValidBatch& batch) {
   // While a disk is stalled, the next requests stay in their socket.
   if (batch.partition().append_may_wait(ByteCount{std::ssize(batch.validated.batch)})) return true;
-  // A log that does not know the producer accepts any batch, so RejectedBatches must learn of a failure first.
+  // If this batch fails, a log that does not know the producer would accept the next one in its place. So
+  // RejectedBatches must learn of the failure first.
   const record::BatchHeader& header = batch.validated.header;
-  return header.has_producer_id() && (header.base_sequence == 0 || batch.partition().log()->is_short_of_space());
+  return header.has_producer_id() && !batch.partition().log()->remembers_batch_of({header.producer_id});
 }
 
 // Takes one request through its steps: authorize, validate, append, wait, respond. Each step ends by starting the next,

@@ -250,6 +250,9 @@ std::vector<EpochEntry> PartitionLog::epochs() const {
 std::vector<ProducerEntry> PartitionLog::active_producers() const {
   return impl_->ledger.active_producers();
 }
+bool PartitionLog::remembers_batch_of(ProducerId producer) const {
+  return !impl_->segments.locks().is_append_lock_held_across_io() && impl_->ledger.remembers_batch_of(producer);
+}
 void PartitionLog::set_producer_expiration(DurationMs expiration) {
   impl_->ledger.set_producer_expiration(expiration);
 }

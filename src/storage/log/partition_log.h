@@ -350,6 +350,9 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   std::shared_ptr<const SegmentList> segment_list() const;
   std::optional<Offset> first_segment_base() const;  // absent once the log was closed abruptly
   std::vector<ProducerEntry> active_producers() const;
+  // Whether the log remembers a batch of this producer, and so would reject a gap in its sequence numbers. It does not
+  // wait for the disk, and returns false instead.
+  bool remembers_batch_of(ProducerId producer) const;
   const RecoveryReport& recovery() const;
   LogIntegrity& integrity() const;  // internal
   LogTiering& tiering() const;      // internal; see storage/log/tiering/log_tiering.h

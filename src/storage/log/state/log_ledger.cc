@@ -44,6 +44,12 @@ std::vector<ProducerEntry> LogLedger::active_producers() const {
   return entries;
 }
 
+bool LogLedger::remembers_batch_of(ProducerId producer) const {
+  AppendLock lock(segments_.locks());
+  const auto found = producers_.producers().find(producer.value);
+  return found != producers_.producers().end() && !found->second.batches.empty();
+}
+
 std::size_t LogLedger::expire_producers(TimestampMs now) {
   AppendLock lock(segments_.locks());
   verifications_.expire(now, producers_.expiration());

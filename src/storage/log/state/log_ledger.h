@@ -39,6 +39,7 @@ class LogLedger {
 
   // Ascending by producer id.
   std::vector<ProducerEntry> active_producers() const EXCLUDES(kAppendLock);
+  bool remembers_batch_of(ProducerId producer) const EXCLUDES(kAppendLock);
   // Forgets idle producers and old verifications, and returns the number of those producers.
   std::size_t expire_producers(TimestampMs now) EXCLUDES(kAppendLock);
   void set_producer_expiration(DurationMs expiration) EXCLUDES(kAppendLock);

@@ -43,6 +43,16 @@ TEST_F(LogAppenderTest, ADuplicateWaitsForTheFlushOfTheOriginal) {
   EXPECT_EQ(retry.flush_to, Offset{1});
 }
 
+TEST_F(LogAppenderTest, AProducerIsRememberedFromItsFirstBatchUntilItExpires) {
+  EXPECT_FALSE(log->ledger.remembers_batch_of({7}));
+  add({.timestamp = world.clock.now(), .producer_id = 7});
+  EXPECT_TRUE(log->ledger.remembers_batch_of({7}));
+  EXPECT_FALSE(log->ledger.remembers_batch_of({8}));
+  log->ledger.set_producer_expiration({1000});
+  log->ledger.expire_producers(world.clock.now() + DurationMs{1000});
+  EXPECT_FALSE(log->ledger.remembers_batch_of({7}));
+}
+
 TEST_F(LogAppenderTest, PredictsRollsBySizeAndByTime) {
   add({.timestamp = world.clock.now()});
   const ByteCount free_bytes = options.config.segment_bytes - total_log_size(*log->segments.published());
