@@ -106,6 +106,12 @@ TEST(Cluster, TriesEveryAddressOfAHostName) {
   EXPECT_THAT(host.reported, testing::ElementsAre("brokers/127.0.0.2:" + std::to_string(host.port)));
 }
 
+TEST(Cluster, TriesEveryAddressEvenInAShortPoll) {
+  HostWithThreeAddresses host;
+  Cluster cluster(host.options, host.clock, host);
+  EXPECT_TRUE(cluster.any("metadata", host.clock.monotonic()));
+}
+
 TEST(NodeLinks, TryEveryAddressOfAHostName) {
   HostWithThreeAddresses host;
   NodeLinks links(host.options, {}, host.clock, host);

@@ -152,6 +152,9 @@ Outcome<Link> open_link(const Node& node, const ClusterOptions& options, const C
     listener.cannot_connect(node, fmt::format("{}/<unresolved>:{}", node.host, node.port));
     return Failure{protocol::ErrorCode::NETWORK_EXCEPTION, addresses.error().message()};
   }
+  // A consumer's poll can be shorter than a round trip. If each attempt ended with its poll, none would ever succeed.
+  const DurationMs min_time{std::min(kMinSetupShare.value * std::ssize(*addresses), options.api_timeout.value)};
+  deadline = std::max(deadline, clock.monotonic() + to_ns(min_time));
   Failure failure = failure_of(protocol::ErrorCode::NETWORK_EXCEPTION);
   // The stream gets one address at a time, because an address may also fail after it has accepted the connection.
   for (std::size_t i = 0; i < addresses->size(); ++i) {

@@ -12,6 +12,7 @@ enum class FailedHandshake { quiet, reported };
 // Returns a link to the first address that accepts the connection and responds to ApiVersions.
 //
 // Each address gets a share of the time until `deadline`, so that one that never responds does not hide the others.
+// A near deadline is extended to two seconds for each address, but to no more than options.api_timeout from now.
 // Addresses that reject the connection are reported to `listener`. Fails with UNSUPPORTED_VERSION if the broker is too
 // old, with an authentication failure, which is reported too, and otherwise with NETWORK_EXCEPTION. `options` and
 // `clock` must outlive the link.

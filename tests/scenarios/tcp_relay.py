@@ -5,6 +5,7 @@ import select
 import socket
 import socketserver
 import threading
+import time
 
 
 class _Handler(socketserver.BaseRequestHandler):
@@ -30,6 +31,8 @@ class _Handler(socketserver.BaseRequestHandler):
                 source = select.select([self.request, server], [], [])[0][0]
                 if not (data := source.recv(65536)):
                     return
+                if source is server:
+                    time.sleep(relay.response_delay)
                 (server if source is self.request else self.request).sendall(data)
 
 
@@ -37,11 +40,13 @@ class TcpRelay:
     """Leads every connection to `target_port`, whatever host a request names.
 
     A proxy lists the start of each request in `requests`. Without `is_open`, new connections are closed at once.
+    Each piece of a response is held for `response_delay` seconds.
     """
 
     def __init__(self, target_port, *, is_proxy=False):
         self.target_port, self.is_proxy = target_port, is_proxy
         self.is_open = True
+        self.response_delay = 0
         self.tunnel_status = 200
         self.requests = []
         self.server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), _Handler)
