@@ -265,7 +265,7 @@ def is_served(container, ca, client=None):
         options |= {"ssl.certificate.location": client.certificate, "ssl.key.location": client.key}
     flags = [word for key, value in options.items() for word in ("-X", f"{key}={value}")]
     # A rejected client retries until its timeout, so the first report of the broker's alert ends it.
-    script = 'grep -m1 -E "1 brokers|certificate required" <(exec kcat "$@" 2>&1); kill $! 2>/dev/null; true'
+    script = 'grep -m1 -E "1 brokers|certificate required" <(exec kcat "$@" 2>&1); kill -KILL $! 2>/dev/null; true'
     output = container.run_on_host("bash", "-c", script, "bash", "-L", "-m", "60", "-b", "localhost:9092", *flags)
     assert output, container.output()
     return "1 brokers" in output
