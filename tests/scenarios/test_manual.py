@@ -6,6 +6,7 @@ a block changes that:
     <!-- test: start -->              runs the block's broker in the background
     <!-- test: needs a broker -->     starts a broker first
     <!-- test: needs a cluster -->    starts four brokers first, in place of a running broker
+    <!-- test: needs an archive -->   leaves a tiered topic, `events`, in the store ./archive, and no broker running
     <!-- test: stop -->               stops the broker first
     <!-- test: run COMMANDS -->       runs commands that the page describes in prose; it needs no block after it
 
@@ -38,20 +39,35 @@ broker_pid=
 started() { broker_pid=$!; until [ -s ready ]; do kill -0 $broker_pid; sleep 0.02; done; }
 stop_broker() { if [ -n "$broker_pid" ]; then kill $broker_pid; wait $broker_pid; broker_pid=; rm ready; fi; }
 """
+FILL_ARCHIVE = r"""
+stop_broker
+cordwood --data-dir lost --remote-storage "file://$PWD/archive" --override log.initial.task.delay.ms=0 \
+  --override={remote.log.manager.task,log.retention.check}.interval.ms=200 >ready & started
+on_events() { cordwood "$@" --bootstrap-server localhost:9092 --topic events; }
+on_events topics --create --config remote.storage.enable=true --config local.retention.ms=1
+echo archived | on_events console-producer --sync
+until [ "$(on_events get-offsets --time earliest-local)" = events:0:1 ]; do sleep 0.2; done
+stop_broker
+"""
 # The README's examples must work before the program is on the PATH.
 DIRECTIVES = {
     "": "",
     "stop": "stop_broker\n",
     "needs a broker": "build/dev/cordwood --topic orders >ready & started\n",
     "needs a cluster": "stop_broker; cordwood --brokers 4 --topic orders:4 >ready & started\n",
+    "needs an archive": FILL_ARCHIVE,
 }
+AVRO_ORDER = '{"id":17,"item":"apples","quantity":2}'
 # Page -> texts that its commands must print.
 RUN_HERE = {
     "README.md": ["hello\n", "greetings-0", "no corruption found"],
     "docs/guide/backup.md": ["all match the manifest", "identical\n", "\npears\n", "value=pears"],
+    "docs/guide/data-safety.md": ["Completed updating config for topic orders"],
+    "docs/guide/decoding.md": [f"{AVRO_ORDER}\npurchases", f"value={AVRO_ORDER}"],
     "docs/guide/getting-started.md": ["1 pear\n", "CURRENT-OFFSET", "6 plums\n", "key=ada", "retention.ms"],
     "docs/guide/migrating.md": ["share.version was upgraded to 1"],
     "docs/guide/operations.md": ["Completed updating config for topic orders"],
+    "docs/guide/recovery.md": ["\nrescued\n", "value=archived"],
     "docs/guide/security.md": ["hello\n", "Authorization failed", "config for broker 1", "iterations=8192", "=DENY"],
     "docs/guide/storage.md": ["00000000000000000000.timeindex", "offset 1035 is between", "is kept"],
     "docs/guide/tasks.md": ["\n2 apples\n1 pear\n", "value=1 pear", "low_watermark: 2", "4 is no longer registered"],
