@@ -1,6 +1,6 @@
 cmake_minimum_required(VERSION 3.25)
 set(parent_version "${CMAKE_PROJECT_VERSION}")
-project(cordwood VERSION 0.2.0 LANGUAGES CXX)
+project(cordwood VERSION 0.3.0 LANGUAGES CXX)
 if(NOT PROJECT_IS_TOP_LEVEL AND parent_version STREQUAL "")
   # project() would lend our version to a parent project that has none, and CPack would use it.
   foreach(part "" _MAJOR _MINOR _PATCH _TWEAK)

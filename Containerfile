@@ -1,5 +1,5 @@
 # Builds the Cordwood image from source:
-#   docker build -f Containerfile -t localhost/cordwood:0.2.0 .
+#   docker build -f Containerfile -t localhost/cordwood:0.3.0 .
 # `./dev package` makes the same image without a container engine, and reads its settings from the last stage.
 
 FROM debian:12-slim AS build

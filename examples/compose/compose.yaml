@@ -6,7 +6,7 @@ name: cordwood
 
 services:
   cordwood:
-    image: localhost/cordwood:0.2.0
+    image: localhost/cordwood:0.3.0
     # Compose builds the image from source unless you have loaded it from dist/.
     build:
       context: ../..

@@ -32,7 +32,7 @@ spec:
       terminationGracePeriodSeconds: 60
       containers:
         - name: cordwood
-          image: localhost/cordwood:0.2.0
+          image: localhost/cordwood:0.3.0
           env:
             - {name: KAFKA_ADVERTISED_LISTENERS, value: "PLAINTEXT://cordwood:9092"}
           ports:

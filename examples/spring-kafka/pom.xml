@@ -30,7 +30,7 @@
     <dependency>
       <groupId>io.cordwood</groupId>
       <artifactId>cordwood</artifactId>
-      <version>0.2.0</version>
+      <version>0.3.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>
