@@ -6,6 +6,8 @@ foreach(program make_batches append_bench lookup_bench open_bench recovery_bench
                         cordwood_protocol cordwood_client)
   set_target_properties(${program} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
 endforeach()
+target_sources(first_round_trip PRIVATE client_records.cc)
+target_sources(flush_bench PRIVATE client_records.cc)
 
 add_executable(find_bench find_bench.cc)
 target_link_libraries(find_bench PRIVATE cordwood_settings cordwood_offline)
@@ -22,4 +24,3 @@ set_target_properties(data_path_bench PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAK
 target_compile_options(data_path_bench PRIVATE -Wno-mismatched-new-delete)
 
 add_subdirectory(broker)
-add_subdirectory(sharing)

@@ -7,7 +7,7 @@
 
 #include "measuring.h"
 #include "client/connection.h"
-#include "client/records.h"
+#include "client_records.h"
 #include "protocol/messages/find_coordinator.h"
 #include "protocol/messages/join_group.h"
 #include "protocol/messages/metadata.h"

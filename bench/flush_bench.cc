@@ -8,7 +8,7 @@
 #include <thread>
 
 #include "client/connection.h"
-#include "client/records.h"
+#include "client_records.h"
 #include "measuring.h"
 #include "protocol/messages/create_topics.h"
 #include "record/builder.h"

@@ -11,7 +11,6 @@
 #   bench/run.sh healing [OPTIONS]           the cost of the scrubber, and the bytes that a repair transfers
 #   bench/run.sh tiered [STEP...] [OPTIONS]  uploads, remote reads and lookups of tiered storage
 #   bench/run.sh security [OPTIONS]          the cost of ACLs, over the network
-#   bench/run.sh sharing [OPTIONS]           the locks and cache lines that event loops share
 #   bench/run.sh fixture [OPTIONS]           starting and stopping a broker from Python
 #   bench/run.sh junit [OPTIONS]             starting and stopping a broker from JUnit, beside Spring's embedded Kafka
 # CORDWOOD_KAFKA_LIBS names the folder of Apache Kafka's jars, and CORDWOOD_AVRO_LIBS that of Apache Avro's.
@@ -42,12 +41,6 @@ case ${1:-} in
   replication | security)
     ninja -C build/bench cordwood "bench/$1_load" >/dev/null
     CORDWOOD_BINARY=build/bench/cordwood exec python3 "bench/$1.py" "${@:2}"
-    ;;
-  sharing)
-    cmake --preset tsan >/dev/null
-    ninja -C build/tsan bench/sharing_trace >/dev/null
-    ninja -C build/bench bench/sharing_trace >/dev/null
-    exec python3 bench/sharing/analyze.py "${@:2}"
     ;;
   inspector | fixture | junit | sizing | metadata | decode)
     ninja -C build/bench cordwood >/dev/null

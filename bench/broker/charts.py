@@ -1,6 +1,5 @@
 """SVG charts for the report. Each has a background of its own, so that it is readable on light and dark pages."""
 
-import math
 from collections.abc import Mapping, Sequence
 from html import escape
 
@@ -17,13 +16,11 @@ text { font: 13px system-ui, sans-serif; fill: #1f2328 }
 .title { font-size: 15px; font-weight: 600 }
 .note { fill: #59636e }
 .back { fill: #ffffff }
-.grid { stroke: #d1d9e0 }
 .mark { stroke: #1f2328; stroke-dasharray: 4 3 }
 @media (prefers-color-scheme: dark) {
   text { fill: #f0f6fc }
   .note { fill: #9198a1 }
   .back { fill: #0d1117 }
-  .grid { stroke: #3d444d }
   .mark { stroke: #f0f6fc }
 }
 """
@@ -107,58 +104,3 @@ def bar_chart(title: str, groups: Mapping[str, Mapping[str, float | None]], mark
         elements.append(_line(mark_x, top - 4, mark_x, bottom + 2, "mark"))
         elements.append(_text(mark_x, bottom + 18, f"{mark:g}\u00d7", "middle", "note"))
     return _document(title, bottom + 30, elements)
-
-
-class _LogAxis:
-    """Maps positive values to positions from `start` to `end`. The axis begins and ends at a tick."""
-
-    def __init__(self, values: Sequence[float], start: float, end: float) -> None:
-        low, high = min(values), max(values)
-        if low == high:
-            low, high = low / 2, high * 2
-        steps = (1,) if high / low >= 500 else (1, 2, 5)
-        exponents = range(math.floor(math.log10(low)) - 1, math.ceil(math.log10(high)) + 2)
-        ticks = [float(f"{step}e{exponent}") for exponent in exponents for step in steps]
-        # A value slightly outside of a tick, such as 1 MiB, does not add a decade.
-        first = max(tick for tick in ticks if tick <= low * 1.05)
-        last = min(tick for tick in ticks if tick >= high / 1.05 and tick > first)
-        self.ticks = [tick for tick in ticks if first <= tick <= last]
-        self._start = start
-        self._scale = (end - start) / math.log(last / first)
-
-    def position(self, value: float) -> float:
-        return self._start + math.log(value / self.ticks[0]) * self._scale
-
-
-def _tick_label(value: float) -> str:
-    return f"{value:,.0f}" if value >= 1 else f"{value:g}"
-
-
-def line_chart(
-    title: str, x_label: str, y_label: str, series: Mapping[str, Sequence[tuple[float, float | None]]]
-) -> str | None:
-    """Lines through (x, y) points on two logarithmic axes. A series may be named after a peer."""
-    lines = {name: sorted((x, y) for x, y in points if x > 0 and y and y > 0) for name, points in series.items()}
-    lines = {name: points for name, points in lines.items() if points}
-    if not lines:
-        return None
-    colours = _colours(list(lines))
-    elements, top = _legend(colours)
-    left, right, top = 88, WIDTH - 44, top + 8
-    bottom = top + 240
-    x_axis = _LogAxis([x for points in lines.values() for x, _ in points], left, right)
-    y_axis = _LogAxis([y for points in lines.values() for _, y in points], bottom, top)
-    for tick in x_axis.ticks:
-        x = x_axis.position(tick)
-        elements += [_line(x, top, x, bottom, "grid"), _text(x, bottom + 20, _tick_label(tick), "middle", "note")]
-    for tick in y_axis.ticks:
-        y = y_axis.position(tick)
-        elements += [_line(left, y, right, y, "grid"), _text(left - 10, y + 4, _tick_label(tick), "end", "note")]
-    elements.append(_text((left + right) / 2, bottom + 42, x_label, "middle"))
-    elements.append(f'<g transform="rotate(-90)">{_text(-(top + bottom) / 2, 26, y_label, "middle")}</g>')
-    for name, points in reversed(lines.items()):  # The first series is drawn on top.
-        places = [(x_axis.position(x), y_axis.position(y)) for x, y in points]
-        path = " ".join(f"{x:.1f},{y:.1f}" for x, y in places)
-        elements.append(f'<polyline points="{path}" fill="none" stroke="{colours[name]}" stroke-width="2"/>')
-        elements += [f'<circle cx="{x:.1f}" cy="{y:.1f}" r="3.5" fill="{colours[name]}"/>' for x, y in places]
-    return _document(title, bottom + 56, elements)

@@ -37,7 +37,8 @@ LATENCIES = [P50, P99, CACHED, COLD]
 BLOCKS = {
     "raw-produce": [RECORD, BATCHES],
     "raw-readers": [CACHED, Line(CACHED.row, "readers_mb_per_s", "MB per second that they read", is_rate=True)],
-    "raw-others": [
+    # These rows appear only on the terminal.
+    None: [
         *(WIDE, FETCH, FLUSH, P50, P99, COLD),
         Line(COLD.row, "readers_mb_per_s", "MB per second that they read from the disk", is_rate=True),
     ],
@@ -56,7 +57,7 @@ def figures_row(results: Results, line: Line) -> list[Cell]:
 
 def report_diagnostics(results: Results, page: Page) -> None:
     lines = [*LOADS, *LATENCIES]
-    page.show(["", TITLES[KFAKE]], [[one.title, results.spread(one.row, KFAKE, one.figure)] for one in lines], "kfake")
+    page.show(["", TITLES[KFAKE]], [[one.title, results.spread(one.row, KFAKE, one.figure)] for one in lines])
     for figure, title in (("kernel_share", "the kernel's share"), ("generator_busy", "the generator's busy share")):
         peers = (CORDWOOD, KAFKA, BARE)
         rows = [[one.title, *(percent(results.median(one.row, peer, figure)) for peer in peers)] for one in LOADS]

@@ -6,14 +6,12 @@
 #include "client/cluster.h"
 #include "client/connection.h"
 #include "client/node_links.h"
-#include "client/records.h"
 #include "net/request_sink.h"
 #include "net/server.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/heartbeat.h"
 #include "protocol/messages/produce.h"
-#include "record/builder.h"
 
 namespace cordwood::client::client_test {
 namespace {
@@ -223,82 +221,6 @@ TEST(ClientConnection, TellsAnAnswerThatIsNone) {
     ASSERT_FALSE(answer);
     EXPECT_EQ(answer.error().code, Errc::corrupt) << answer.error().message();
   }
-}
-
-ByteVector batch_of(std::initializer_list<const char*> values, Offset base) {
-  record::BatchBuilder builder({.base_offset = base});
-  for (const char* value : values) builder.add({1000}, std::nullopt, as_bytes(value));
-  return builder.build();
-}
-
-TEST(ClientRecords, ProducesOneBatch) {
-  PlayedBroker broker;
-  ByteVector arrived;
-  broker.on<protocol::ProduceRequest, protocol::ProduceResponse>([&](const protocol::ProduceRequest& request) {
-    const auto& partition = request.topic_data.at(0).partition_data.at(0);
-    arrived = to_vector(partition.records->bytes);
-    protocol::ProduceResponse response;
-    auto& topic = response.responses.emplace_back();
-    topic.name = request.topic_data[0].name;
-    auto& answer = topic.partition_responses.emplace_back();
-    answer.index = partition.index;
-    answer.base_offset = 42;
-    answer.error_code = request.acks == -1 ? ErrorCode::NONE : ErrorCode::INVALID_REQUIRED_ACKS;
-    return response;
-  });
-  Running running(broker);
-  auto connection = running.connect();
-  auto batch = batch_of({"a", "b"}, {0});
-  auto produced = produce(connection, {"t", {3}}, batch);
-  ASSERT_TRUE(produced) << produced.error().message();
-  EXPECT_EQ(produced->error, ErrorCode::NONE);
-  EXPECT_EQ(produced->base_offset, Offset{42});
-  EXPECT_TRUE(arrived == batch);
-  EXPECT_EQ(produce(connection, {"t", {3}}, batch, Acks::leader)->error, ErrorCode::INVALID_REQUIRED_ACKS);
-}
-
-TEST(ClientRecords, FetchesRecordsFromTheOffsetOn) {
-  PlayedBroker broker;
-  ByteVector stored = batch_of({"a", "b", "c"}, {10});
-  ByteVector second = batch_of({"d"}, {13});
-  stored.insert(stored.end(), second.begin(), second.end());
-  stored.insert(stored.end(), second.begin(), second.end() - 1);  // an incomplete batch, as a broker may send
-  broker.on<protocol::FetchRequest, protocol::FetchResponse>([&](const protocol::FetchRequest& request) {
-    protocol::FetchResponse response;
-    auto& topic = response.responses.emplace_back();
-    topic.topic = request.topics.at(0).topic;
-    auto& partition = topic.partitions.emplace_back();
-    partition.high_watermark = 14;
-    partition.log_start_offset = 10;
-    partition.records = protocol::Records{stored, {}};
-    return response;
-  });
-  Running running(broker);
-  auto connection = running.connect();
-  auto fetched = fetch(connection, {"t", {0}}, {11});
-  ASSERT_TRUE(fetched) << fetched.error().message();
-  EXPECT_EQ(fetched->high_watermark, Offset{14});
-  EXPECT_EQ(fetched->log_start_offset, Offset{10});
-  std::string values;
-  for (const auto& record : fetched->records) values += std::string(as_text(*record.value)) + fmt::format("@{} ", record.offset);
-  EXPECT_EQ(values, "b@11 c@12 d@13 ");
-}
-
-TEST(ClientRecords, RefusesDamagedBatches) {
-  auto good = batch_of({"a", "b"}, {0});
-  for (std::size_t at = record::kAttributes; at < good.size(); ++at) {
-    auto bad = good;
-    bad[at] ^= std::byte{1};
-    auto records = records_in(bad, {0});
-    ASSERT_FALSE(records) << at;
-    EXPECT_EQ(records.error().code, Errc::corrupt);
-  }
-  auto tiny = good;
-  store_be<std::int32_t>(MutableBytesView(tiny), record::kBatchLength, 20);
-  EXPECT_EQ(records_in(tiny, {0}).error().code, Errc::corrupt);
-  auto old = good;
-  old[record::kMagic] = std::byte{1};
-  EXPECT_EQ(records_in(old, {0}).error().code, Errc::unsupported);
 }
 
 }  // namespace

@@ -227,13 +227,6 @@ def test_bars_are_proportional_and_labels_stay_text():
     assert charts.bar_chart("t", {"a": {"x": None}}) is None
 
 
-def test_a_power_law_is_a_straight_line():
-    chart = ElementTree.fromstring(charts.line_chart("t", "x", "y", {"a": [(1, 2), (10, 8), (100, 32), (500, None)]}))
-    first, middle, last = ((float(dot.get("cx")), float(dot.get("cy"))) for dot in chart.iter(f"{SVG}circle"))
-    assert middle == pytest.approx(((first[0] + last[0]) / 2, (first[1] + last[1]) / 2), abs=0.2)
-    assert first[0] < last[0] and first[1] > last[1]
-
-
 @pytest.mark.parametrize(
     ("arguments", "content", "message"),
     [

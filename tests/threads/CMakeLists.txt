@@ -15,6 +15,3 @@ set_source_files_properties(${CMAKE_SOURCE_DIR}/src/cordwood/concurrency_test.cc
 cordwood_test(threads_test SOURCES ${threaded} ${helpers} DEPS cordwood_broker cordwood_net cordwood_client cordwood_inspector
               cordwood_node cordwood_offline cordwood_cordwood
               cordwood_broker_records_metadata_record_testing cordwood_broker_records_group_record_testing TIMEOUT 600)
-
-# `./dev bench sharing` needs this program with ThreadSanitizer's instrumentation. No test builds it.
-add_subdirectory(${CMAKE_SOURCE_DIR}/bench/sharing sharing EXCLUDE_FROM_ALL)

@@ -61,10 +61,6 @@ verb_bench() {
     need_junit_api
     fetch_jars CORDWOOD_SPRING_LIBS spring-libs bench/junit/pom.xml copy-dependencies "Spring's embedded Kafka"
     build_preset bench cordwood
-  elif [ "${1:-}" = sharing ]; then
-    need_command openssl openssl; need_unit_tests; need_clang
-    build_preset tsan bench/sharing_trace
-    build_preset bench bench/sharing_trace
   else
     build_preset bench
   fi

@@ -9,10 +9,9 @@ import functools
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from ..charts import line_chart
 from ..load import Load, run_load
 from ..page import Page
-from ..peers import BARE, CORDWOOD, KAFKA, Peer
+from ..peers import BARE, CORDWOOD, KAFKA, TITLES, Peer
 from ..results import Figures, Results
 from ..session import Row, Session
 from .idle_clients import tail_one_partition, waiting_consumers
@@ -193,21 +192,10 @@ def run(session: Session) -> None:
 
 def report(results: Results, page: Page) -> None:
     for axis in AXES:
-        block = f"scaling-{axis.name}"
-        rows = [
-            [f"{curve.title}: {UNITS[curve.cost]}"]
-            + [results.spread(axis.key(curve, point), CORDWOOD, curve.cost) for point in axis.points]
-            for curve in axis.curves
-        ]
-        page.show([f"Cordwood, by {axis.label}", *(f"{point:,}" for point in axis.points)], rows, block)
-        for curve in axis.curves:
-            costs = {
-                kind: [results.median(axis.key(curve, point), kind, curve.cost) for point in axis.points]
-                for kind in curve.kinds
-            }
-            if len(curve.kinds) > 1:
-                title = curve.title[0].upper() + curve.title[1:]
-                series = {kind: list(zip(axis.points, values, strict=True)) for kind, values in costs.items()}
-                has_all_peers = all(any(values) for values in costs.values())
-                chart = line_chart(title, axis.label, UNITS[curve.cost], series) if has_all_peers else None
-                page.chart(block, f"{block}-{curve.name}", f"{title}: {UNITS[curve.cost]} by {axis.label}", chart)
+        for kind in (CORDWOOD, KAFKA, BARE):
+            rows = [
+                [f"{curve.title}: {UNITS[curve.cost]}"]
+                + [results.spread(axis.key(curve, point), kind, curve.cost) for point in axis.points]
+                for curve in axis.curves
+            ]
+            page.show([f"{TITLES[kind]}, by {axis.label}", *(f"{point:,}" for point in axis.points)], rows)

@@ -1,4 +1,4 @@
-#include "client/records.h"
+#include "client_records.h"
 
 #include <utility>
 

@@ -1,4 +1,4 @@
-// client/records.h — appending one batch to a partition and reading a partition's records, over a Connection.
+// client_records.h — appending one batch to a partition and reading a partition's records, over a Connection.
 #pragma once
 
 #include <optional>
