@@ -71,8 +71,8 @@ def scenarios(chance):
         wire.batch([(b"k", b"v" * chance.randint(1, 90))], base_timestamp=-1, max_timestamp=-1) for _ in range(60)]
     yield "idempotent", {**long_ago, **small}, idempotent(chance, 3, 150)
     yield "headers", {**long_ago}, [
-        wire.batch([1], payload=wire.record(0, b"k", None, 0, [(b"h", b"x"), (b"h", None), (b"", b"")]), max_timestamp=T)]
-    yield "wrong-max-timestamp", {**long_ago}, [wire.batch([(b"a", b"b", 7)], max_timestamp=T + 99999)] * 3
+        wire.batch([1], payload=wire.record(0, b"k", None, 0, [(b"h", b"x"), (b"h", None), (b"", b"")]), base_timestamp=T, max_timestamp=T)]
+    yield "wrong-max-timestamp", {**long_ago}, [wire.batch([(b"a", b"b", 7)], base_timestamp=T, max_timestamp=T + 99999)] * 3
     yield "odd-attributes", {**long_ago}, [wire.batch([(b"a", b"b")], attributes=bits) for bits in (0x40, 0x80, 0x700, 8)]
     for codec in ("gzip", "snappy", "lz4", "zstd"):
         yield f"codec-{codec}", {**long_ago, "index.interval.bytes": "1000"}, golden_batches(f"codec-{codec}")

@@ -3,7 +3,6 @@ on the directories, then the other way round. The log is whole in either case.
 
 Kafka takes Cordwood's unfinished copy for a stray, as it must: it may have holes. Cordwood begins Kafka's copy anew.
 """
-import glob
 import hashlib
 import os
 import re
@@ -12,6 +11,7 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 import harness  # noqa: E402
+import live_files
 import wire  # noqa: E402
 from harness import check_equal  # noqa: E402
 from wire import Connection, batch, produce  # noqa: E402
@@ -47,10 +47,7 @@ def names(dirs):
 
 
 def copied_bytes(directory: str) -> int:
-    try:
-        return sum(map(os.path.getsize, glob.glob(os.path.join(directory, f"{TOPIC}-0.*-future", "*.log"))))
-    except FileNotFoundError:
-        return 0
+    return sum(live_files.sizes(directory, f"{TOPIC}-0.*-future/*.log").values())
 
 
 def kill_during_move(broker: harness.Process, here: str, target: str) -> bool:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 import harness
 import wire
 from confluent_kafka import Consumer, Producer, TopicPartition
+from record_batch import NOVEMBER_2023_MS
 
 # Verification is off so that a producer can leave a hanging transaction.
 SETTINGS = {
@@ -24,7 +25,12 @@ def _leave_hanging_transaction(connection: wire.Connection) -> None:
     """Its record is years old, which makes it a late transaction too."""
     transactional = 0x10
     batch = wire.batch(
-        [(None, b"stuck")], attributes=transactional, producer_id=HANGING_PRODUCER, producer_epoch=0, base_sequence=0
+        [(None, b"stuck")],
+        NOVEMBER_2023_MS,
+        attributes=transactional,
+        producer_id=HANGING_PRODUCER,
+        producer_epoch=0,
+        base_sequence=0,
     )
     connection.call("Produce", 7, wire.produce_request("stuck", 0, batch, acks=-1, transactional_id="vanished"))
 

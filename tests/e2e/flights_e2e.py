@@ -235,7 +235,6 @@ def check_group(broker):
     first.close()
 
     broker.stop()
-    broker.wanted_port = broker.port
     broker.start()
     again = consumer_of(broker, "sharers")
     check_equal(committed_offsets(again, topic), [100, 101, 102], "committed offsets after a restart")
@@ -289,7 +288,7 @@ def check_reset(broker):
 def start_broker(folder):
     if os.environ.get("CORDWOOD_FLIGHTS_KAFKA"):
         return harness.Kafka(folder).format().start()
-    return harness.Cordwood(folder, overrides={"group.initial.rebalance.delay.ms": "0"}).start()
+    return harness.Cordwood(folder, overrides={"group.initial.rebalance.delay.ms": "0"}, port=harness.free_port()).start()
 
 
 def main():

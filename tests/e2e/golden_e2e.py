@@ -81,7 +81,7 @@ def serve(case, folder):
     if case == "fresh-kraft":
         add_open_indexes(data)
     verify(case, data, int(case.startswith(DAMAGED)))
-    with harness.Cordwood(folder, [data], name=case) as broker:
+    with harness.Cordwood(folder, [data], {"log.retention.hours": -1}, name=case) as broker:
         broker.start()
         with wire.Connection(broker.port) as c:
             for directory in partitions:

@@ -57,22 +57,31 @@ def node_modules():
     return os.path.join(os.environ.get("CORDWOOD_NODE", os.path.join(ROOT, "build/tools/node")), "node_modules")
 
 
-def free_port():
-    """Returns a port that no other call returns, in any process, until this process exits.
+def free_ports(count):
+    """Returns a range of ports that no other call returns, in any process, until this process exits.
 
-    The port is below the ephemeral range. Otherwise any outgoing connection could take it while its broker is down.
+    The ports are below the ephemeral range. Otherwise any outgoing connection could take one while its broker is down.
     """
     while True:
-        port = random.randrange(12000, 32000)
-        # The name of an abstract socket serves as a lock. Like a port, it belongs to the network namespace.
-        with socket.socket(socket.AF_UNIX) as reservation, socket.socket() as probe:
+        first = random.randrange(12000, 32000)
+        ports = range(first, first + count)
+        with contextlib.ExitStack() as stack:
+            # The name of an abstract socket serves as a lock. Like a port, it belongs to the network namespace.
+            reservations = {port: stack.enter_context(socket.socket(socket.AF_UNIX)) for port in ports}
+            probes = {port: stack.enter_context(socket.socket()) for port in ports}
             try:
-                reservation.bind(f"\0cordwood-test-port-{port}")
-                probe.bind(("127.0.0.1", port))
+                for port in ports:
+                    reservations[port].bind(f"\0cordwood-test-port-{port}")
+                    probes[port].bind(("127.0.0.1", port))
             except OSError:
                 continue
-            reservation.detach()  # The descriptor stays open.
-            return port
+            for reservation in reservations.values():
+                reservation.detach()  # The descriptor stays open.
+            return ports
+
+
+def free_port():
+    return free_ports(1)[0]
 
 
 @contextlib.contextmanager

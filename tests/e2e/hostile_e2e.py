@@ -20,12 +20,11 @@ from harness import check, check_equal
 from schema_wire import correlation_of, decode_response, varint
 from wire import Closed, Connection, batch, encode_request, produce, raw_request, record
 
-T = 1_700_000_000_000
 
 
 def alive(broker, topic="good"):
     with Connection(broker.port) as c:
-        code, offset = produce(c, topic, 0, batch([(b"k", b"alive")], base_timestamp=T))
+        code, offset = produce(c, topic, 0, batch([(b"k", b"alive")]))
     check_equal(code, 0, "a good produce after the bad ones")
     return offset
 
@@ -91,7 +90,7 @@ def random_frames(broker, chance, count):
 
 
 def bad_batches(broker):
-    good = batch([(b"a", b"b"), (b"c", b"d")], base_timestamp=T)
+    good = batch([(b"a", b"b"), (b"c", b"d")])
     gz = zlib.compressobj(9, zlib.DEFLATED, 31)
     small = gz.compress(record(0, b"a", b"b")) + gz.flush()
     bomb = zlib.compressobj(9, zlib.DEFLATED, 31)
@@ -111,7 +110,7 @@ def bad_batches(broker):
         "lz4 garbage": (batch([(b"a", b"b")], attributes=3), -1), "zstd garbage": (batch([(b"a", b"b")], attributes=4), -1),
         "gzip with fewer records": (batch([1, 2], payload=small, attributes=1), 87),
         "negative sequence": (batch([(b"a", b"b")], producer_id=5, producer_epoch=0, base_sequence=-1), 87),
-        "too large": (batch([(b"a", b"b" * 1_100_000)], base_timestamp=T), 10),
+        "too large": (batch([(b"a", b"b" * 1_100_000)]), 10),
         "record length beyond the batch": (batch([1], payload=varint(1000) + b"\0" * 8), 87),
         "bytes left after the records": (batch([1], payload=record(0, b"a", b"b") + b"\0\0"), 87),
         "null header key": (batch([1], payload=b"\x10\0\0\0\1\1\2\1\1"), 87),
@@ -189,7 +188,7 @@ def directories(folder):
         with Connection(broker.port) as c:
             wire.create_topic(c, "kept")
             for i in range(10):
-                check_equal(produce(c, "kept", 0, batch([(b"k", b"%d" % i)], base_timestamp=T)), (0, i), "produce")
+                check_equal(produce(c, "kept", 0, batch([(b"k", b"%d" % i)])), (0, i), "produce")
         start_fails(folder, {}, ["in use", data])  # the second process on the directory
         check_equal(broker.stop(), 0, "exit code")
 
@@ -277,7 +276,7 @@ def main():
                 wire.create_topic(c, "good")
                 wire.create_topic(c, "large", configs={"max.message.bytes": "100000000", "max.decompressed.message.bytes": "100000000"})
                 for _ in range(20):
-                    check_equal(produce(c, "large", 0, batch([(b"k", os.urandom(900_000))], base_timestamp=T))[0], 0, "produce")
+                    check_equal(produce(c, "large", 0, batch([(b"k", os.urandom(900_000))]))[0], 0, "produce")
             frames(broker)
             random_frames(broker, random.Random(seed), 300)
             bad_batches(broker)

@@ -2,7 +2,6 @@
 
 The recovery is held up by a named pipe in the place of partition.metadata: whoever reads it waits until the test closes it.
 """
-import contextlib
 import os
 import signal
 import threading
@@ -11,6 +10,7 @@ import time
 from confluent_kafka import Consumer, KafkaException, Producer
 from confluent_kafka.admin import AdminClient
 
+import live_files
 import wire
 from harness import TIMEOUT_SECONDS, Cordwood, check, check_equal, java, run, wait_until, workspace
 
@@ -34,11 +34,7 @@ def metadata_file(folder, topic):
 
 
 def has_open(process, path):
-    for descriptor in os.listdir(f"/proc/{process.pid}/fd"):
-        with contextlib.suppress(FileNotFoundError):
-            if os.readlink(f"/proc/{process.pid}/fd/{descriptor}") == path:
-                return True
-    return False
+    return path in live_files.open_by(process.pid)
 
 
 def hold_up(folder, topic="slow"):

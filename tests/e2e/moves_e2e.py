@@ -90,7 +90,7 @@ def main():
     with harness.workspace("moves") as folder:
         dirs = [os.path.join(folder, "one"), os.path.join(folder, "two")]
         overrides = {"metadata.log.dir": dirs[0], "log.segment.delete.delay.ms": "0"}
-        with harness.Cordwood(folder, dirs, overrides) as broker:
+        with harness.Cordwood(folder, dirs, overrides, harness.free_port()) as broker:
             broker.start()
             with Connection(broker.port) as c:
                 wire.create_topic(c, TOPIC, 2, {"segment.bytes": "1048576", "retention.ms": "-1"})
@@ -120,7 +120,6 @@ def main():
                            "the start of the copy")
                 load.may_be_recovering = True
                 broker.kill()
-                broker.wanted_port = broker.port
                 broker.start()
                 with Connection(broker.port) as c:
                     wait_until(lambda: wire.is_served(c, TOPIC, 0), "the recovery of the log")

@@ -142,7 +142,7 @@ def repair_of_a_healthy_broker():
 def retain_does_not_guess_the_brokers_settings():
     lay("fresh-kraft")
     log = next(path for path in pathlib.Path("data").glob("[!_]*/*.log") if path.stat().st_size)
-    log.write_bytes(wire.batch([(b"key", b"of 2023")], leader_epoch=0))
+    log.write_bytes(wire.batch([(b"key", b"of 2023")], 1_700_000_000_000, leader_epoch=0))
     run("reindex data")
     check("--config" in run("retain data", 1), "the remedy")
     for settings, left in (("log.retention.hours=-1\n", "1\n"), ("", "0\n")):

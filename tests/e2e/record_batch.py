@@ -2,10 +2,15 @@
 
 import contextlib
 import struct
+import time
 from typing import NamedTuple
 
 from schema_wire import Data, varint
 
+# The default timestamp. It is recent, so that default retention keeps the records, and constant, so that equal calls
+# return equal bytes. A test that passes a fixed date to a broker must turn retention off.
+STARTED_AT_MS = int(time.time() * 1000)
+NOVEMBER_2023_MS = 1_700_000_000_000
 TRANSACTIONAL = 0x10
 CONTROL = 0x20
 HEADER = struct.Struct(">qiibIhiqqqhii")
@@ -52,7 +57,7 @@ def marker(kind, coordinator_epoch=0):
 
 def batch(
     records,
-    base_timestamp=1_700_000_000_000,
+    base_timestamp=STARTED_AT_MS,
     attributes=0,
     producer_id=-1,
     producer_epoch=-1,

@@ -5,10 +5,10 @@ import json
 import time
 import urllib.request
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
 
 import harness
+import live_files
 import wire
 
 SEGMENT_BYTES = 65536
@@ -56,4 +56,4 @@ def play(folder: str) -> Iterator[harness.Cordwood]:
 
 
 def remove_second_segment(folder: str) -> None:
-    sorted(Path(folder, "archive").rglob("*.log"))[1].unlink()
+    live_files.paths(folder, "archive/**/*.log")[1].unlink()

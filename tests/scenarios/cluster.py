@@ -42,7 +42,7 @@ TEST_SETTINGS: Settings = {
     "transaction.state.log.num.partitions": 3,
     "group.initial.rebalance.delay.ms": 0,
     "log.cleaner.dedupe.buffer.size": 2 << 20,
-    # wire.batch() dates its records in 2023, so the first retention check would delete them in the middle of a test.
+    # Tests may write records with fixed dates.
     "log.retention.hours": -1,
     "num.network.threads": 2,
     "num.io.threads": 2,

@@ -45,19 +45,21 @@ def cordwood(tmp_path):
 
 
 @pytest.fixture
-def start_broker(tmp_path):
+def start_broker(tmp_path, request):
     """start_broker(*log_dirs, settings=None, port=0): a running harness.Cordwood, on tmp_path/data by default.
 
     Raises harness.TestFailure with the broker's output if it exits before it is ready. Each broker has its own
     output file. Brokers that still run at the end of the test are stopped, and must exit cleanly.
     """
     brokers = []
+    # The records in golden directories are older than the default retention.
+    defaults = BROKER_DEFAULTS | ({"log.retention.hours": -1} if "golden" in request.fixturenames else {})
 
     def start(*log_dirs, settings=None, port=0):
         broker = harness.Cordwood(
             str(tmp_path),
             log_dirs=[str(d) for d in log_dirs] or None,
-            overrides={**BROKER_DEFAULTS, **(settings or {})},
+            overrides={**defaults, **(settings or {})},
             port=port,
             name=f"cordwood-{len(brokers)}",
         )

@@ -5,6 +5,7 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
+import live_files
 from record_batch import HEADER_SIZE, read_batches
 
 # Positions in a batch. No checksum covers the first two.
@@ -13,9 +14,9 @@ OFFSET_BYTE, LENGTH_BYTE, RECORD_BYTE = 6, 9, HEADER_SIZE + 6
 
 def locate(directory: Path, offset: int) -> tuple[Path, int]:
     """Returns the segment and the position of the batch that ends at `offset`."""
-    for segment in sorted(directory.glob("*.log")):
+    for segment, content in live_files.contents(directory, "*.log").items():
         position = 0
-        for batch in read_batches(segment.read_bytes()):
+        for batch in read_batches(content):
             if batch.last_offset == offset:
                 return segment, position
             position += batch.size
@@ -23,11 +24,7 @@ def locate(directory: Path, offset: int) -> tuple[Path, int]:
 
 
 def stored_batches(directory: Path) -> list[bytes]:
-    """Returns no batch if a running broker replaces a segment meanwhile."""
-    try:
-        return [batch.data for path in sorted(directory.glob("*.log")) for batch in read_batches(path.read_bytes())]
-    except FileNotFoundError:
-        return []
+    return [batch.data for log in live_files.contents(directory, "*.log").values() for batch in read_batches(log)]
 
 
 def overwrite(path: Path, position: int, data: bytes) -> None:
@@ -58,7 +55,7 @@ def remove_segment(directory: Path, offset: int) -> None:
 
 
 def matching(directory: Path, pattern: str) -> list[Path]:
-    paths = [path for path in directory.glob(pattern) if path.stat().st_size > 0 or pattern.endswith("*")]
+    paths = [path for path, size in live_files.sizes(directory, pattern).items() if size > 0 or pattern.endswith("*")]
     assert paths, f"{directory} has no {pattern}"
     return paths
 

@@ -1,9 +1,9 @@
 """A broker that cannot join its cluster says why, exits with code 1 and leaves its directory unchanged."""
 
 import re
-import shutil
 
 import harness
+import live_files
 import pytest
 import wire
 from cluster import CORDWOOD, Cluster
@@ -31,7 +31,7 @@ def newcomer(cluster, tmp_path):
     node.data, node.log, node.properties = tmp_path / "data", tmp_path / "broker.log", tmp_path / "broker.properties"
     node.log.touch()
     cluster.configure(node, "broker", "PLAINTEXT")
-    shutil.copytree(cluster.brokers[2].data, node.data)
+    live_files.copy(cluster.brokers[2].data, node.data)
     yield node
     node.close()
 

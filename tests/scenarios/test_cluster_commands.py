@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 
 import harness
+import live_files
 import pytest
 from cluster import CORDWOOD, Cluster
 
@@ -105,7 +106,7 @@ def test_a_throttled_reassignment_and_a_preferred_election(cluster, run, tmp_pat
 
 def remote_ports(pid):
     """Returns the ports that a process has IPv4 connections to."""
-    descriptors = {path.resolve().name for path in Path(f"/proc/{pid}/fd").iterdir()}
+    descriptors = live_files.open_by(pid)
     rows = [line.split() for line in Path(f"/proc/{pid}/net/tcp").read_text().splitlines()[1:]]
     return {int(row[2].split(":")[1], 16) for row in rows if f"socket:[{row[9]}]" in descriptors}
 

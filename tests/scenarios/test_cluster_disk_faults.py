@@ -1,13 +1,14 @@
 """Disk faults under Kafka's controller: kind of file and of fault, leader or follower, and running, stopped or killed.
 
 Cordwood must come out of every cell intact. Kafka's outcomes are only printed (pytest -s), and are the source of the
-table in docs/guide/cluster.md.
+table in tests/differential/differences.md.
 """
 
 import re
 import shutil
 
 import harness
+import live_files
 import pytest
 from cluster import CORDWOOD, KAFKA, Cluster
 from disk_fault_matrix import CLUSTER_SETTINGS, END, FOLLOWER, HEALTHY, LEADER, NO_FAULT, Cell, Matrix, Outcome, When
@@ -142,8 +143,8 @@ def test_cordwood_keeps_what_a_faulty_kafka_leader_makes_it_truncate(tmp_path):
         matrix.strike(When.KILLED)
 
         def kept_by(broker):
-            files = sorted(matrix.directory(cell, broker).glob("damaged/*/*.log*"))
-            return [batch.data for path in files for batch in read_batches(path.read_bytes())]
+            files = live_files.contents(matrix.directory(cell, broker), "damaged/*/*.log*")
+            return [batch.data for content in files.values() for batch in read_batches(content)]
 
         truncated = matrix.committed[cell][END - 2 :]
         cluster.wait_for(lambda: kept_by(HEALTHY) == kept_by(FOLLOWER) == truncated, "the records in damaged/")

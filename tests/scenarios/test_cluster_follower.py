@@ -2,6 +2,7 @@
 
 import time
 
+import live_files
 import pytest
 import wire
 from cluster import Cluster
@@ -15,7 +16,7 @@ def batch(*values):
 
 
 def log_bytes(node, topic):
-    return b"".join(path.read_bytes() for path in sorted(node.data.glob(f"{topic}-0/*.log")))
+    return live_files.joined(node.data, f"{topic}-0/*.log")
 
 
 def test_a_follower_truncates_and_is_refilled_from_a_log_start_inside_a_batch(tmp_path):

@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import wire
 from cluster import Cluster
@@ -41,7 +42,7 @@ def test_a_throttle_slows_a_reassignment_until_it_is_removed(cluster, side, sour
     cluster.alter_broker(throttled, {f"{side}.replication.throttled.rate": rate})
 
     def copied_bytes():
-        return sum(path.stat().st_size for path in cluster.brokers[target].data.glob(f"{topic}-0/*.log"))
+        return sum(live_files.sizes(cluster.brokers[target].data, f"{topic}-0/*.log").values())
 
     started = time.monotonic()
     cluster.start_reassignment({(topic, 0): [source, target]})

@@ -15,25 +15,12 @@ import pytest
 LAUNCHER = [sys.executable, str(Path(harness.ROOT) / "tools/cluster_launcher.py")]
 
 
-def three_free_ports():
-    """Returns the first of three consecutive ports, below the range of harness.free_port()."""
-    for port in range(10000 + os.getpid() % 500 * 3, 12000, 3):
-        with contextlib.suppress(OSError), contextlib.ExitStack() as stack:
-            for offset in range(3):
-                stack.enter_context(socket.socket()).bind(("127.0.0.1", port + offset))
-            reservation = socket.socket(socket.AF_UNIX)
-            reservation.bind(f"\0cordwood-test-port-{port}")
-            reservation.detach()
-            return port
-    raise AssertionError("no free ports")
-
-
 @pytest.fixture
 def options(tmp_path):
     return {
         "--data-dir": tmp_path / "my cluster",
-        "--port": three_free_ports(),
-        "--inspector-port": three_free_ports(),
+        "--port": harness.free_ports(3)[0],
+        "--inspector-port": harness.free_ports(3)[0],
         "--controller-port": harness.free_port(),
     }
 
@@ -105,7 +92,7 @@ def test_the_printed_commands_work_and_the_data_is_kept(options, tmp_path, cordw
         orders("configs", "--alter", "--add-config", "retention.ms=-1")
         wait_until(lambda: isr_sizes() == [3] * 4, "the new partition")
 
-        other_ports = {"--port": three_free_ports(), "--inspector-port": three_free_ports()}
+        other_ports = {"--port": harness.free_ports(3)[0], "--inspector-port": harness.free_ports(3)[0]}
         other_ports["--controller-port"] = harness.free_port()
         assert "already runs" in error_of(options | other_ports)
 

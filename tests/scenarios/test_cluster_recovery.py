@@ -5,6 +5,7 @@ import sys
 from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import wire
 from cluster import CORDWOOD, KAFKA, Cluster
@@ -213,7 +214,7 @@ def produce_idempotently(address, value):
 def test_an_older_controller_stops_the_start_until_it_is_accepted(local, tmp_path, cordwood, fingerprint):
     data = local.data_dir
     brokers_of(local).create()
-    shutil.copytree(data / "controller", tmp_path / "saved")
+    live_files.copy(data / "controller", tmp_path / "saved")
     produce_idempotently(local.bootstrap_servers, "first")
     local.stop()
     shutil.rmtree(data / "controller")

@@ -25,7 +25,9 @@ def server(request, tmp_path_factory):
     if request.param == "kafka":
         process = harness.Kafka(folder, overrides=SETTINGS).format(release="4.4-IV2")
     else:
-        process = harness.Cordwood(folder, overrides={**SETTINGS, "cordwood.inspector.listener": ""})
+        process = harness.Cordwood(
+            folder, overrides={**SETTINGS, "cordwood.inspector.listener": ""}, port=harness.free_port()
+        )
     with process:
         process.start()
         yield process
@@ -165,7 +167,6 @@ def test_member_keeps_its_positions_while_the_broker_restarts(group, server):
     group.produce()
     group.expect_each_record_once()
     server.stop()
-    server.wanted_port = server.port
     server.start()
     group.produce()
     group.expect_each_record_once()

@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from urllib.parse import urlsplit
 
+import live_files
 import pytest
 import record_batch
 import wire
@@ -71,14 +72,14 @@ class Ephemeral(BrokerProcess):
 
     def segments(self, partition=0, broker_id=None, topic="t"):
         folder = Path(self.ready["data_dir"], f"broker-{broker_id}" if broker_id else "", f"{topic}-{partition}")
-        return sorted(folder.glob("*.log"))
+        return live_files.paths(folder, "*.log")
 
     def bases(self, *arguments, **options):
         return [int(path.stem) for path in self.segments(*arguments, **options)]
 
     def stored(self, *arguments, **options):
         """The keys and values in the files of a replica, without transaction markers."""
-        data = b"".join(path.read_bytes() for path in self.segments(*arguments, **options))
+        data = live_files.retrying(lambda: b"".join(map(Path.read_bytes, self.segments(*arguments, **options))))
         batches = [batch for batch in record_batch.read_batches(data) if not batch.attributes & record_batch.CONTROL]
         return [(record.key, record.value) for batch in batches for record in batch.records()]
 

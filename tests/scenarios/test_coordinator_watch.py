@@ -18,7 +18,6 @@ from cordwood import Broker
 SETTINGS = {
     **BROKER_SETTINGS,
     "cordwood.inspector.listener": "",
-    "log.retention.hours": -1,  # wire.batch() dates its records in 2023.
     # A consumer that is closed during the restart cannot leave its group, so its successor waits this long.
     "group.consumer.min.session.timeout.ms": 6000,
     "group.consumer.session.timeout.ms": 6000,

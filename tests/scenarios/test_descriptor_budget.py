@@ -1,15 +1,14 @@
 """A broker with more partitions, stalled readers or clients than it has file descriptors."""
 
 import contextlib
-import os
 import random
 import re
 import socket
 import subprocess
 import urllib.request
-from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import wire
 
@@ -27,16 +26,8 @@ def start_limited(start_broker, monkeypatch):
     return lambda **more: start_broker(settings=settings | more)
 
 
-def open_files(broker):
-    targets = []
-    for link in Path(f"/proc/{broker.pid}/fd").iterdir():
-        with contextlib.suppress(FileNotFoundError):
-            targets.append(os.readlink(link))
-    return targets
-
-
 def open_segments(broker):
-    return sum("/t-" in target and ".log" in target for target in open_files(broker))
+    return sum("/t-" in target and ".log" in target for target in live_files.open_by(broker.pid))
 
 
 def assert_ready(broker):
@@ -124,7 +115,10 @@ def test_a_stalled_reader_never_gets_the_records_of_a_later_topic(start_limited,
                 assert_has_batches(reader.receive(), batches)
             else:  # too many deleted files to keep
                 assert reader.is_closed()
-    wait_until(lambda: not any("-delete" in target for target in open_files(broker)), "the deleted files to be closed")
+    wait_until(
+        lambda: not any("-delete" in target for target in live_files.open_by(broker.pid)),
+        "the deleted files to be closed",
+    )
     stop_without_complaints(broker)
 
 
@@ -156,9 +150,11 @@ def test_clients_beyond_the_budget_wait_while_the_broker_works(start_limited, wa
             batches = fill(connection, 60, 10)
             assert_has_batches(connection.call("Fetch", 4, fetch_all(60)), batches)
             assert not late.has_response()
-            assert len(open_files(broker)) <= LIMIT - 24
+            assert len(live_files.open_by(broker.pid)) <= LIMIT - 24
         assert late.receive()["error_code"] == 0
-    wait_until(lambda: sum("socket" in target for target in open_files(broker)) < 8, "the sockets to be closed")
+    wait_until(
+        lambda: sum("socket" in target for target in live_files.open_by(broker.pid)) < 8, "the sockets to be closed"
+    )
     stop_without_complaints(broker)
 
 

@@ -12,6 +12,7 @@ import tty
 import harness
 import pytest
 import wire
+from record_batch import NOVEMBER_2023_MS
 
 # The golden directory "transactions", according to Kafka's own dump of it.
 ABORTED = [*range(12, 18), *range(28, 61), *range(62, 65), 76, 77]
@@ -33,7 +34,7 @@ def log_of(tmp_path):
         directory = tmp_path / "t-0"
         directory.mkdir()
         encoded = [value.encode() if isinstance(value, str) else value for value in values]
-        (directory / f"{0:020}.log").write_bytes(wire.batch([(value, value) for value in encoded]))
+        (directory / f"{0:020}.log").write_bytes(wire.batch([(value, value) for value in encoded], NOVEMBER_2023_MS))
         return directory
 
     return write

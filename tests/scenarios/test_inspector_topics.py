@@ -7,6 +7,7 @@ import urllib.request
 
 import pytest
 import wire
+from record_batch import NOVEMBER_2023_MS
 
 
 @pytest.fixture
@@ -41,7 +42,7 @@ def test_preview_matches_what_retention_then_deletes(start):
     keep_forever = [{"name": "retention.ms", "value": "-1"}]
     assert call("/topics", {"name": "t", "partitions": 2, "settings": keep_forever})[0] == 200
     with wire.Connection(broker.port) as connection:
-        assert wire.produce(connection, "t", 1, wire.batch([(b"k", b"from 2023")] * 3))[0] == 0
+        assert wire.produce(connection, "t", 1, wire.batch([(b"k", b"from 2023")] * 3, NOVEMBER_2023_MS))[0] == 0
     call("/topics/t/partitions/1/maintenance", {"kind": "roll"})
     call("/topics/t/records", {"partition": 1, "value": "from today"})
     before = call("/topics/t")[1]["partitions"][1]

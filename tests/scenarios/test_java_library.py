@@ -11,6 +11,7 @@ import zipfile
 from pathlib import Path
 
 import harness
+import live_files
 import probes
 import pytest
 from package_testing import MACHINE, ROOT, VERSION, documented_commands, output_of
@@ -133,7 +134,7 @@ def test_nothing_remains_however_the_jvm_ends(java, temporary):
     jvms = [start(java("io.cordwood.Ending")) for _ in endings]
     try:
         assert [jvm.stdout.readline() for jvm in jvms] == ["started\n"] * len(jvms)
-        assert len(list(temporary.glob("*/cordwood"))) == len(jvms)
+        assert len(live_files.paths(temporary, "*/cordwood")) == len(jvms)
         for jvm, (end, code) in zip(jvms, endings, strict=True):
             end(jvm)
             assert jvm.stdout.read() == ("closed in the hook\n" if code >= 0 else "")
@@ -151,7 +152,7 @@ def test_nothing_remains_of_a_start_that_the_jvm_did_not_survive(java, tmp_path,
     binary.chmod(0o755)
     with start(java("io.cordwood.Ending", binary)) as jvm:
         try:
-            wait_until(lambda: list(temporary.glob("*/*/running")), "the binary to run")
+            wait_until(lambda: live_files.paths(temporary, "*/*/running"), "the binary to run")
         finally:
             os.killpg(jvm.pid, signal.SIGKILL)
 

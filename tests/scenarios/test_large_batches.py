@@ -8,6 +8,7 @@ from pathlib import Path
 
 import cramjam
 import harness
+import live_files
 import lz4.frame
 import pytest
 import record_batch
@@ -114,7 +115,7 @@ def test_a_large_batch_is_compacted(start_small, wait_until, count, key_mib, val
     assert small.growth() < MAX_GROWTH
 
     directory = Path(small.broker.dirs[0], "t-0")
-    stored = record_batch.read_batches(b"".join(path.read_bytes() for path in sorted(directory.glob("*.log"))))
+    stored = record_batch.read_batches(live_files.joined(directory, "*.log"))
     [batch] = [each for each in stored if each.base_offset == 1]
     plain = zstandard.ZstdDecompressor().stream_reader(batch.data[record_batch.HEADER_SIZE :]).readall()
     assert batch.count == 2

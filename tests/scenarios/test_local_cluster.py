@@ -9,6 +9,7 @@ import sys
 from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import wire
 from broker_process import BrokerProcess
@@ -61,7 +62,7 @@ def consume(cluster, count):
 
 
 def replica_bytes(directory, broker_id):
-    return b"".join(path.read_bytes() for path in sorted((directory / f"broker-{broker_id}/orders-0").glob("*.log")))
+    return live_files.joined(directory, f"broker-{broker_id}/orders-0/*.log")
 
 
 def test_the_first_commands_of_a_tutorial(tmp_path, wait_until):

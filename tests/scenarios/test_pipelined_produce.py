@@ -5,9 +5,9 @@ import gzip
 import random
 import re
 import urllib.request
-from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import wire
 from schema_wire import correlation_of, decode_response
@@ -88,8 +88,8 @@ def results(responses):
 
 
 def log_files(directory):
-    paths = (path for topic in TOPICS for path in Path(directory).glob(f"{topic}-*/*.log"))
-    return {str(path.relative_to(directory)): path.read_bytes() for path in paths}
+    files = (file for topic in TOPICS for file in live_files.contents(directory, f"{topic}-*/*.log").items())
+    return {str(path.relative_to(directory)): content for path, content in files}
 
 
 def produce_counters(broker):

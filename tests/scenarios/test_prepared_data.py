@@ -14,6 +14,7 @@ from pathlib import Path
 
 import disk_faults
 import harness
+import live_files
 import probes
 import pytest
 import s3_servers
@@ -128,7 +129,8 @@ def connections_to(broker):
 
 
 def linked_files(partition):
-    return sorted(path.name for path in partition.iterdir() if path.is_file() and path.stat().st_nlink > 1)
+    is_linked = live_files.each(partition, "*", lambda path: path.stat().st_nlink > 1 and not path.is_dir())
+    return [path.name for path in is_linked if is_linked[path]]
 
 
 def skip_with_reflinks(folder):
@@ -243,7 +245,7 @@ def test_links_and_odd_names(data, tmp_path):
     odd = data.rename(tmp_path / "-a, b=ü-1")
     with unchanged(odd, elsewhere), BrokerProcess(tmp_path, "--ephemeral", f"--from=./{odd.name}/") as copy:
         copy.port = port_of(copy.ready["bootstrap_servers"])
-        assert not any(path.is_symlink() for path in Path(copy.ready["data_dir"]).rglob("*"))
+        assert not any(path.is_symlink() for path in live_files.paths(copy.ready["data_dir"], "**/*"))
         with Client(copy) as client:
             append(client, "orders")
             append(client, "prices")
@@ -353,7 +355,7 @@ def test_links_to_the_files_of_a_running_broker_cost_it_nothing(start_broker, tm
     broker = start_broker()
     with Client(broker) as client:
         wire.create_topic(client, "earlier")
-        subprocess.run(["cp", "-al", tmp_path / "data", tmp_path / "snapshot"], check=True)
+        live_files.copy(tmp_path / "data", tmp_path / "snapshot", os.link)
         # This uses up the space that is reserved for the metadata log, so the broker reserves more.
         for partition in range(45):
             replicas = ",".join(f"{partition}:{node}" for node in range(10_000, 13_400))

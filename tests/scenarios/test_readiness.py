@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import contextlib
-import socket
 import threading
 
 import harness
@@ -12,16 +11,6 @@ from broker_process import BrokerProcess, environment
 
 QUIET = ["--log-format", "json", "--override", "cordwood.inspector.listener="]
 UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER = 3, 6
-
-
-def consecutive_free_ports(count):
-    """Ports below the ephemeral range, so that the broker's own connections cannot take them."""
-    for first in range(23_000, 32_000, count):
-        with contextlib.ExitStack() as stack, contextlib.suppress(OSError):
-            for port in range(first, first + count):
-                stack.enter_context(socket.socket()).bind(("127.0.0.1", port))
-            return range(first, first + count)
-    raise AssertionError("no free ports")
 
 
 def first_metadata(port, topic, is_over):
@@ -37,7 +26,7 @@ def first_metadata(port, topic, is_over):
 
 @pytest.mark.parametrize("brokers", [1, 3])
 def test_the_earliest_client_finds_the_declared_topics(brokers, tmp_path):
-    ports = consecutive_free_ports(brokers)
+    ports = harness.free_ports(brokers)
     flags = ["--ephemeral", "--port", str(ports[0]), *(["--brokers", str(brokers)] if brokers > 1 else [])]
     topics = [f"--topic=t{number}:2" for number in range(20)]
     is_over = threading.Event()

@@ -9,6 +9,7 @@ from pathlib import Path
 
 import disk_faults
 import harness
+import live_files
 import probes
 import pytest
 import wire
@@ -582,8 +583,8 @@ def test_the_scrubber_resumes_after_a_restart(start_broker, tmp_path):
 
     # At this rate, the large topic takes a quarter of an hour.
     broker = start_broker(settings={"log.initial.task.delay.ms": 0, "cordwood.scrub.bytes.per.second": 15_000})
-    position = tmp_path / "data/scrub-offset-checkpoint"
-    harness.wait_until(lambda: position.exists() and "large" in position.read_text(), "a position", watch=[broker])
+    position = "data/scrub-offset-checkpoint"
+    harness.wait_until(lambda: b"large" in live_files.joined(tmp_path, position), "a position", watch=[broker])
     broker.stop()
     assert [name for name, _ in findings(broker)] == ["a"]
 

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import wire
 from bulk_requests import MARK, MARK_ID, MARK_INT, Many, with_unknown_tags
@@ -72,9 +73,12 @@ class LimitedBroker:
 
     def cpu_seconds(self, thread=""):
         """Returns the CPU time of the threads whose name starts with `thread`."""
-        tasks = Path(f"/proc/{self.broker.pid}/task").iterdir()
-        named = [task for task in tasks if (task / "comm").read_text().startswith(thread)]
-        return sum(int((task / "schedstat").read_text().split()[0]) for task in named) / 1e9
+
+        def nanoseconds(task):
+            is_named = (task / "comm").read_text().startswith(thread)
+            return int((task / "schedstat").read_text().split()[0]) if is_named else 0
+
+        return sum(live_files.each(f"/proc/{self.broker.pid}/task", "*", nanoseconds).values()) / 1e9
 
     def cost(self, request):
         """Returns the size of the response, and the least CPU time of two runs."""

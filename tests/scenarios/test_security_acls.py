@@ -6,6 +6,7 @@ import secrets
 from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import wire
 from broker_process import BrokerProcess
@@ -203,8 +204,7 @@ def test_acls_hold_from_the_first_request_after_a_kill(secured, wait_until, sour
         directory = Path(broker.process.dirs[0], "__cluster_metadata-0")
 
         def has_acl_in_snapshot():
-            with contextlib.suppress(FileNotFoundError):
-                return any(b"User:alice\x0a127.0.0.1" in path.read_bytes() for path in directory.glob("*.checkpoint"))
+            return b"User:alice\x0a127.0.0.1" in live_files.joined(directory, "*.checkpoint")
 
         wait_until(has_acl_in_snapshot, "a snapshot with the last ACL")
     before = broker.admin.acls()

@@ -9,6 +9,7 @@ import urllib.request
 from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import security_keys
 from broker_process import BrokerProcess
@@ -154,10 +155,7 @@ def commit_and_read_transaction(users, ports, partitions):
 
 
 def listening_ports(pid):
-    sockets = set()
-    for descriptor in Path(f"/proc/{pid}/fd").iterdir():
-        with contextlib.suppress(FileNotFoundError):
-            sockets.add(str(descriptor.readlink()))
+    sockets = live_files.open_by(pid)
     rows = [line.split() for line in Path(f"/proc/{pid}/net/tcp").read_text().splitlines()[1:]]
     return {int(row[1].split(":")[1], 16) for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in sockets}
 

@@ -281,7 +281,7 @@ def test_a_stalled_handshake_is_closed_at_the_deadline(start_tls_broker, ca):
     with wire.Connection(port_of(broker, "SSL")) as stalled:
         stalled.send_raw(client_hello(ca.client_context())[:-1])
         assert read_to_end(stalled.socket) == b""
-    assert "did not complete its TLS handshake within 200 ms" in broker.output()
+    harness.wait_until(lambda: "did not complete its TLS handshake within 200 ms" in broker.output(), "the log line")
 
 
 def test_dynamic_connection_quotas(start_broker, wait_until):

@@ -5,6 +5,7 @@ import sys
 from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import tiered
 from cluster import CORDWOOD, KAFKA
@@ -16,7 +17,7 @@ from cordwood import Cluster
 
 
 def local_start(partition_directory):
-    return min((int(path.stem) for path in partition_directory.glob("*.log")), default=0)
+    return min((int(path.stem) for path in live_files.paths(partition_directory, "*.log")), default=0)
 
 
 def read_committed(bootstrap_servers):

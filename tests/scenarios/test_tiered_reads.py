@@ -80,7 +80,9 @@ def test_the_console_consumer_reports_a_missing_and_a_corrupt_object(node, tmp_p
     words = ["console-consumer", "--bootstrap-server", node.address(), "--topic", "events", "--partition", "0"]
     words += ["--offset", "0"]
     warning = "Unknown server error while fetching offset 0 for topic-partition events-0"
-    harness.wait_until(lambda: warning in cordwood(*words, "--timeout-ms", "300", check=False).stderr, "the warning")
+    consumer = harness.Process(tmp_path / "consumer.log")
+    consumer.launch([harness.binary(), *words], warning)
+    consumer.kill()
 
     in_second_batch = Batch(original).size + 100
     path.write_bytes(original[:in_second_batch] + b"?" + original[in_second_batch + 1 :])

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 import harness
+import live_files
 import pytest
 import s3_servers
 import tiered
@@ -82,9 +83,9 @@ def fill(folder, store=None, product=tiered.CORDWOOD):
         topic.append()
 
         def has_settled():
-            logs = sorted((folder / "data/events-0").glob("*.log"))
-            is_uploaded = topic.offset(tiered.LATEST_TIERED) + 1 == int(logs[-1].stem)
-            return is_uploaded and sum(path.stat().st_size for path in logs[1:]) < LOCAL_BYTES
+            sizes = live_files.sizes(folder / "data/events-0", "*.log")
+            is_uploaded = topic.offset(tiered.LATEST_TIERED) + 1 == int(max(sizes).stem)
+            return is_uploaded and sum(sizes.values()) - sizes[min(sizes)] < LOCAL_BYTES
 
         topic.wait_for(has_settled, "the uploads and local retention")
     return topic

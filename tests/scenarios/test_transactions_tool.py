@@ -5,6 +5,7 @@ import json
 import confluent_kafka
 import pytest
 import wire
+from log_client import now_ms
 
 TRANSACTIONAL = 0x10  # in the attributes of a batch
 
@@ -98,8 +99,9 @@ def test_a_hanging_transaction_is_found_and_aborted(start_broker, tool):
     # Without verification, a batch that no coordinator knows opens a transaction.
     broker = start_broker(settings={"transaction.partition.verification.enable": "false"})
     create_topic(broker)
+    an_hour_ago = now_ms() - 3_600_000  # Longer ago than any transaction may last.
     stray = wire.batch(
-        [(None, b"stray")], attributes=TRANSACTIONAL, producer_id=4242, producer_epoch=0, base_sequence=0
+        [(None, b"stray")], an_hour_ago, attributes=TRANSACTIONAL, producer_id=4242, producer_epoch=0, base_sequence=0
     )
     with wire.Connection(broker.port) as connection:
         response = connection.call("Produce", 7, wire.produce_request("t", 0, stray, acks=-1, transactional_id="gone"))

@@ -17,6 +17,7 @@ from pathlib import Path
 from typing import Any, NamedTuple, Self, TypeVar, cast
 
 import harness
+import live_files
 import log_client
 import schema_wire
 import wire
@@ -121,7 +122,7 @@ def stored_files(archive: Path, topic: str = "", suffix: str = "") -> list[Path]
     """Returns the objects of a topic, or of all topics, in a directory with either layout."""
     return sorted(
         path
-        for path in archive.rglob(f"*{suffix}")
+        for path in live_files.paths(archive, f"**/*{suffix}")
         if path.is_file() and (not topic or any(part.startswith(f"{topic}-") for part in path.parts[-3:-1]))
     )
 

@@ -3,7 +3,7 @@
 import functools
 
 import wire
-from record_batch import CONTROL, read_batches
+from record_batch import CONTROL, NOVEMBER_2023_MS, read_batches
 from record_batch import TRANSACTIONAL as TRANSACTIONAL
 from schema_wire import MESSAGES, Data, coder, versioned
 
@@ -13,9 +13,9 @@ SHARE_STATE_TOPIC = "__share_group_state"
 partition_for = wire.offsets_partition
 
 
-def encode_batch(values, **header):
-    """`header` takes the keywords of wire.batch."""
-    return wire.batch([(None, value.encode()) for value in values], **header)
+def encode_batch(values, base_timestamp=NOVEMBER_2023_MS, **header):
+    """`header` takes the keywords of wire.batch. The date is fixed, because transcripts are recorded."""
+    return wire.batch([(None, value.encode()) for value in values], base_timestamp, **header)
 
 
 def decode_batches(content):
