@@ -2,8 +2,9 @@
 
     tests/with_clients.sh tests/compat/interfaces.py CORDWOOD_BINARY
 
-Commands and flags come from the binary. The rest comes from this checkout: the tables from which the settings and the
-HTTP API are compiled, the page of metrics that test_metrics_page.py compares with a broker, and the Python package.
+Commands, flags and the control API come from the binary. The rest comes from this checkout: the tables from which the
+settings and the inspector's API are compiled, the page of metrics that test_metrics_page.py compares with a broker, the
+Python package and the Java library.
 """
 
 import ast
@@ -18,7 +19,9 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tools"), str(ROOT / "python")]
 
 import configuration_page  # noqa: E402
+import control_api  # noqa: E402
 import inspector_api  # noqa: E402
+import java_api  # noqa: E402
 
 import cordwood  # noqa: E402
 
@@ -126,7 +129,8 @@ def python_api():
 
 
 def interfaces(binary):
-    return {*commands(binary), *settings(), *http_api(), *metrics(), *python_api()}
+    of_binary = {*commands(binary), *control_api.facts(binary)}
+    return {*of_binary, *settings(), *http_api(), *metrics(), *python_api(), *java_api.facts()}
 
 
 if __name__ == "__main__":

@@ -1,13 +1,16 @@
-"""Reads everything that a single node or a `--brokers` cluster has stored in tests/golden/cordwood-8eee61f.
+"""Reads everything that a single node or a `--brokers` cluster has stored in tests/golden/cordwood-COMMIT.
 
 The generator of those directories records what the release reported, and test_older_versions.py compares with that.
 """
 
 import contextlib
+import hashlib
 import json
 import uuid
 
 import harness
+import live_files
+import tiered
 import wire
 from broker_process import BrokerProcess
 from record_batch import CONTROL, Batch
@@ -45,6 +48,10 @@ SETTINGS = {
     "group.streams.assignment.interval.ms": 0,
 }
 LAYOUTS = {"single": [], "cluster": ["--brokers", "3"]}
+STORES = {
+    "tiered-kafka": tiered.directory_store,
+    "tiered-aiven": lambda root: tiered.aiven_store(root, {"compression.enabled": "true"}),
+}
 PARTITIONS = [("orders", 0), ("orders", 1), ("payments", 0), ("jobs", 0)]
 TRANSACTIONAL_IDS = ["committed", "aborted", "open"]
 GROUP_KEY, TRANSACTION_KEY = 0, 1
@@ -170,7 +177,7 @@ class Brokers:
             "share_group": {**self.share_offsets("share"), "configs": self.own_configs(GROUP_RESOURCE, "share")},
             "acls": self.acls(),
         }
-        return json.loads(json.dumps(state, default=_as_text))
+        return as_json(state)
 
     def share_fetch(self, member_id, topic_id):
         """Opens a share session for partition 0. Returns each acquired range as [first, last, delivery count]."""
@@ -189,11 +196,23 @@ def _as_text(value):
     return str(value) if isinstance(value, uuid.UUID) else value.decode("latin-1")
 
 
+def as_json(value):
+    return json.loads(json.dumps(value, default=_as_text))
+
+
+def log_digest(directory):
+    """The SHA-256 of a replica's batches, however they are divided into segments."""
+    return hashlib.sha256(live_files.joined(directory, "*.log")).hexdigest()
+
+
+def arguments(layout):
+    overrides = [f"--override={key}={value}" for key, value in SETTINGS.items()]
+    return [*LAYOUTS[layout], "--data-dir", "data", "--port", "0", "--log-format", "json", *overrides]
+
+
 @contextlib.contextmanager
 def running(folder, layout):
     """Runs the brokers of one of LAYOUTS on folder/data, and stops them cleanly."""
-    arguments = [*LAYOUTS[layout], "--data-dir", "data", "--port", "0", "--log-format", "json"]
-    arguments += [f"--override={key}={value}" for key, value in SETTINGS.items()]
-    with BrokerProcess(folder, *arguments) as process, contextlib.ExitStack() as stack:
+    with BrokerProcess(folder, *arguments(layout)) as process, contextlib.ExitStack() as stack:
         ports = [int(address.rpartition(":")[2]) for address in process.ready["bootstrap_servers"].split(",")]
         yield Brokers([stack.enter_context(wire.Connection(port)) for port in ports])

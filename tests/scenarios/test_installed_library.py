@@ -141,11 +141,12 @@ def test_installed_headers_keep_their_released_includes(include_folder):
 
 def test_find_package_accepts_every_released_version_and_has_its_targets(prefix, tmp_path):
     major, minor = map(int, re.search(r"(\d+)\.(\d+)", run(harness.binary(), "--version")).groups())
+    accepted = ["0.1", "0.1.0", "0.2", "0.2.0", "0.3", "0.3.0", f"{major}.{minor}"]
     (tmp_path / "main.cc").write_text("int main() {}\n")
     (tmp_path / "CMakeLists.txt").write_text(f"""
         cmake_minimum_required(VERSION 3.25)
         project(user CXX)
-        foreach(version {major}.{minor + 1} 0.1 0.1.0 0.2 {major}.{minor})
+        foreach(version {major}.{minor + 1} {" ".join(accepted)})
           unset(cordwood_DIR CACHE)
           find_package(cordwood ${{version}} QUIET PATHS "{prefix}" NO_DEFAULT_PATH)
           message(STATUS "found: ${{cordwood_FOUND}}")
@@ -155,7 +156,7 @@ def test_find_package_accepts_every_released_version_and_has_its_targets(prefix,
     """)
     # CMake fails if a name with :: is not a target.
     output = run("cmake", "-S", tmp_path, "-B", tmp_path / "build", "-G", "Ninja")
-    assert re.findall(r"-- found: (.*)", output) == ["0", "1", "1", "1", "1"]
+    assert re.findall(r"-- found: (.*)", output) == ["0"] + ["1"] * len(accepted)
 
 
 def test_every_released_declaration_is_still_there(include_folder):

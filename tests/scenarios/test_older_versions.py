@@ -8,12 +8,14 @@ from pathlib import Path
 import harness
 import pytest
 import stored_state
+import tiered
 import wire
 from log_client import Client, Producer
-from record_batch import Batch
+from record_batch import Batch, Record
 
 WRITTEN_BY_3AC6AAE = Path(harness.ROOT) / "tests/golden/cordwood-3ac6aae"
 WRITTEN_BY_8EEE61F = Path(harness.ROOT) / "tests/golden/cordwood-8eee61f"
+WRITTEN_BY_2B55128 = Path(harness.ROOT) / "tests/golden/cordwood-2b55128"
 TOPIC_AUTHORIZATION_FAILED = 29
 
 
@@ -89,10 +91,8 @@ def check_members_continue(brokers, stored):
     assert brokers.share_fetch("share-member", uuid.UUID(stored["topics"]["jobs"]["id"])) == [[2, 3, 2], [7, 9, 2]]
 
 
-@pytest.mark.parametrize("layout", stored_state.LAYOUTS)
-def test_files_of_8eee61f_open(layout, cordwood, tmp_path):
-    stored = json.loads((WRITTEN_BY_8EEE61F / f"{layout}.json").read_text())
-    data = shutil.copytree(WRITTEN_BY_8EEE61F / layout, tmp_path / "data")
+def check_whole_state(layout, stored, cordwood, tmp_path):
+    data = tmp_path / "data"
     directories = [data] if layout == "single" else [data / f"broker-{number}" for number in (1, 2, 3)]
     for directory in directories:
         cordwood("verify", directory)
@@ -104,5 +104,82 @@ def test_files_of_8eee61f_open(layout, cordwood, tmp_path):
         check_producers_continue(brokers, stored)
         check_open_transaction_commits(brokers, stored)
         check_members_continue(brokers, stored)
+    for directory in directories:
+        cordwood("verify", directory)
+
+
+@pytest.mark.parametrize("layout", stored_state.LAYOUTS)
+def test_files_of_8eee61f_open(layout, cordwood, tmp_path):
+    shutil.copytree(WRITTEN_BY_8EEE61F / layout, tmp_path / "data")
+    check_whole_state(layout, json.loads((WRITTEN_BY_8EEE61F / f"{layout}.json").read_text()), cordwood, tmp_path)
+
+
+def copy_of_2b55128(name, target):
+    """Returns what the files must contain."""
+    shutil.copytree(WRITTEN_BY_2B55128 / name, target, dirs_exist_ok=True)
+    return json.loads((WRITTEN_BY_2B55128 / f"{name}.json").read_text())
+
+
+def test_a_cluster_backup_of_2b55128_is_restored(cordwood, tmp_path):
+    stored = copy_of_2b55128("cluster-backup", tmp_path / "saved")
+    cordwood("backup", "--verify", "saved")
+    cordwood("restore", "saved", "data")
+    check_whole_state("cluster", stored, cordwood, tmp_path)
+
+
+@pytest.mark.parametrize("name", stored_state.STORES)
+def test_a_tiered_topic_of_2b55128_is_read_continued_and_deleted(name, cordwood, tmp_path):
+    stored = copy_of_2b55128(name, tmp_path)
+    offsets = {int(timestamp): offset for timestamp, offset in stored["offsets"].items()}
+    assert 0 < offsets[tiered.EARLIEST] < offsets[tiered.EARLIEST_LOCAL] < offsets[tiered.LATEST_TIERED]
+    store = stored_state.STORES[name](tmp_path / "archive")
+    topic = tiered.Topic(tiered.single_node(tmp_path, store=store))
+    topic.uncommitted = set(stored["aborted"])
+    for offset, (timestamp, key, value) in stored["records"].items():
+        topic.written.append(Record(int(offset), key.encode(), value.encode()))
+        topic.timestamps[int(offset)] = timestamp
+
+    (tmp_path / "store.properties").write_text("".join(f"{key}={value}\n" for key, value in store.items()))
+    cordwood("verify", "data", "--config", "store.properties")
+    options = ["--json", "--config", "store.properties", "--from-offset", offsets[tiered.EARLIEST]]
+    found = cordwood("find", "data", "events", *options).stdout.splitlines()
+    records = {str(r["offset"]): [r["timestamp_ms"], r["key"], r["value"]] for r in map(json.loads, found)}
+    assert records == stored["records"]
+
+    with topic.broker.start():
+        topic.assert_complete()
+        topic.wait_for(lambda: topic.offsets() == offsets, lambda: f"{offsets} instead of {topic.offsets()}")
+        assert topic.offset(topic.timestamps[12]) == 12
+
+        topic.change({"local.retention.bytes": 1})
+        topic.fill_with_transactions(rounds=1)
+        topic.wait_until_remote_only()
+        topic.assert_complete()
+        topic.delete()
+        topic.wait_for(lambda: not tiered.stored_files(tmp_path / "archive", "events"), "the deletion of the objects")
+
+
+def test_the_unfinished_repairs_of_2b55128_end_with_every_record(cordwood, tmp_path):
+    stored = copy_of_2b55128("unfinished-repair", data := tmp_path / "data")
+    assert [path.suffix for path in sorted(data.glob("*/*-0/repair.*"))] == [".staging", ".ready", ".install"]
+    assert {path.parent.name for path in data.glob("*/*/replica-health")} == {f"{t}-0" for t in stored["partitions"]}
+    directories = [data / f"broker-{number}" for number in (1, 2, 3)]
+    digests = {each / f"{topic}-0": digest for each in directories for topic, digest in stored["sha256"].items()}
+
+    def incomplete_replicas():
+        return [replica for replica, digest in digests.items() if stored_state.log_digest(replica) != digest]
+
+    def isr_sizes():
+        topics = brokers.call("Metadata", 12, topics=None)["topics"]
+        return {len(wire.only(topic, "partitions")["isr_nodes"]) for topic in topics}
+
+    with stored_state.running(tmp_path, "cluster") as brokers:
+        # No client reads yet and the scrubber does not run, so neither can find the faults again.
+        harness.wait_until(lambda: not incomplete_replicas(), lambda: f"the repair of {incomplete_replicas()}")
+        harness.wait_until(lambda: isr_sizes() == {3}, "full ISRs")
+        for topic, partition in stored["partitions"].items():
+            assert stored_state.as_json(brokers.partition(topic, 0)) == partition
+            assert brokers.produce(topic, 0, wire.batch([(None, b"new")])) == partition["high_watermark"]
+    assert list(data.glob("*/*-0/repair.*")) == []
     for directory in directories:
         cordwood("verify", directory)
