@@ -237,6 +237,14 @@ def brokers(kind, folder, settings):
         yield pair
 
 
+def warm_up(runner, sides):
+    """A new JVM takes seconds to load a consumer's classes, which is longer than some cases wait."""
+    both(lambda side: runner.step(side.broker.address(), {"step": "warm_up"}), sides)
+    for side in sides:
+        command = ["kafka-console-consumer", "--bootstrap-server", side.broker.address(), "--topic", "warm"]
+        runner.run([*command, "--from-beginning", "--max-messages", "1", "--timeout-ms", "20000"], "", 60)
+
+
 def compare(arguments, paths):
     files = [read_cases(path) for path in paths]
     folder = tempfile.mkdtemp(prefix="cordwood-cli-")
@@ -253,27 +261,15 @@ def compare(arguments, paths):
             dead = harness.free_port()
             with brokers(kind, folder, settings) as pair:
                 sides = [Side(runner, pair[0], dead), Side(own, pair[1], dead)]
-                both(lambda side: runner.step(side.broker.address(), {"step": "warm_up"}), sides)
-                # Java loads the classes of a consumer for seconds, and cases wait for no more than some seconds.
-                for broker in pair:
-                    runner.run(
-                        [
-                            "kafka-console-consumer",
-                            "--bootstrap-server",
-                            broker.address(),
-                            "--topic",
-                            "warm",
-                            "--from-beginning",
-                            "--max-messages",
-                            "1",
-                            "--timeout-ms",
-                            "20000",
-                        ],
-                        "",
-                        60,
-                    )
+                warm_up(runner, sides)
                 comparison.run_together(group.values(), kind, sides)
                 for path, items in group.items():
+                    if runner.left:
+                        # A leftover thread can keep a core busy, as the fetchers of kafka-replica-verification do.
+                        print(f"replacing the JVM of Kafka's tools, which has the threads {runner.left}", flush=True)
+                        runner.replace_tools()
+                        both(lambda side: runner.step(side.broker.address(), {"step": "clean"}), sides)
+                        warm_up(runner, sides)
                     print(f"{os.path.basename(path)} [{kind} brokers]", flush=True)
                     comparison.run_file(path, items, kind, sides)
     finally:
