@@ -178,6 +178,48 @@ TEST_F(ObserverTest, AnUncommittedTailIsNeverAppliedNotEvenAfterARestart) {
   EXPECT_EQ(state.leader_epoch, 2);
 }
 
+TEST_F(ObserverTest, NeverFetchesUnderAVotersId) {
+  config_.node_id = NodeId{2};
+  make_leader_snapshot({"a"});
+  start();
+  quorum_.elect(2);
+  quorum_.commit({topic("b")});
+  run_for(1'000);
+  EXPECT_THAT(topics(), ElementsAre("a", "b"));
+  EXPECT_THAT(quorum_.acknowledged, ElementsAre(testing::Key(-1)));
+  EXPECT_TRUE(logger_.contains("node.id=2 is also the id of a voter"));
+}
+
+TEST_F(ObserverTest, StopsUsingItsIdBeforeItAcknowledgesAVoterWithThatId) {
+  start();
+  const Offset before = quorum_.end();
+  EXPECT_EQ(quorum_.acknowledged.at(9), before);
+  quorum_.add_voter(9);
+  run_for(1'000);
+  EXPECT_EQ(quorum_.acknowledged.at(9), before);
+  EXPECT_EQ(quorum_.acknowledged.at(-1), quorum_.end());
+}
+
+TEST_F(ObserverTest, ChecksTheVotersOfAStaticQuorumInEachEpoch) {
+  start();
+  quorum_.nodes[9] = Health::down;
+  quorum_.elect(1);
+  quorum_.acknowledged.clear();
+  run_for(1'000);
+  EXPECT_THAT(quorum_.acknowledged, ElementsAre(testing::Pair(-1, quorum_.end())));
+  quorum_.nodes.erase(9);
+  quorum_.elect(2);
+  run_for(1'000);
+  EXPECT_EQ(quorum_.acknowledged.at(9), quorum_.end());
+}
+
+TEST_F(ObserverTest, FollowsWithoutAnIdIfItMayNotDescribeTheQuorum) {
+  quorum_.denies_describe = true;
+  start();
+  EXPECT_THAT(topics(), ElementsAre("a"));
+  EXPECT_THAT(quorum_.acknowledged, ElementsAre(testing::Key(-1)));
+}
+
 TEST_F(ObserverTest, CallsLeaveAFrozenControllerEvenIfTheMetadataThreadIsStuck) {
   config_.controllers = {{{}, "controller", 1}, {{}, "controller", 3}};
   start();

@@ -1,7 +1,8 @@
 // A controller quorum that a test controls: who leads, what is committed, and which node is frozen.
 //
-// It serves ApiVersions, Fetch, FetchSnapshot and BrokerHeartbeat as Kafka's controllers do, and is also the loop on
-// which the broker's side runs. Nothing happens outside of run_ready(). Node N listens on "controller":N.
+// It serves ApiVersions, Fetch, FetchSnapshot, DescribeQuorum and BrokerHeartbeat as Kafka's controllers do, and is
+// also the loop on which the broker's side runs. Nothing happens outside of run_ready(). Node N listens on
+// "controller":N.
 #pragma once
 
 #include <algorithm>
@@ -16,6 +17,7 @@
 #include "protocol/client_connection.h"
 #include "protocol/messages/api_versions.h"
 #include "protocol/messages/broker_heartbeat.h"
+#include "protocol/messages/describe_quorum.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/fetch_snapshot.h"
 
@@ -38,6 +40,8 @@ class ScriptedQuorum final : public protocol::ClientLoop {
   ByteVector snapshot;
   std::int16_t max_heartbeat_version = protocol::BrokerHeartbeatRequest::kMaxVersion;
   std::function<void(ByteVector&)> damage;  // gets the records of each response
+  bool denies_describe = false;
+  std::map<std::int32_t, Offset> acknowledged;  // the latest fetch offset of each replica id
 
   Offset end() const { return batches.empty() ? Offset{0} : record::BatchView(batches.back()).header().next_offset(); }
   void append(const std::vector<RecordBody>& bodies) {
@@ -55,6 +59,14 @@ class ScriptedQuorum final : public protocol::ClientLoop {
     leader = node;
     ++epoch;
     commit({NoOpRecord()});
+  }
+  // As in Kafka, the new voter counts as soon as the record is in the leader's log.
+  void add_voter(std::uint16_t node) {
+    nodes[node] = Health::down;
+    std::vector<Voter> voters;
+    for (const auto& [id, health] : nodes) voters.push_back({.id = NodeId{id}});
+    const std::vector<ControlRecord> records{to_record(voters)};
+    batches.push_back(encode_batch(std::span(records), {end(), epoch, clock_.now()}));
   }
   std::size_t run_ready() { return executor_->run_ready(); }
 
@@ -122,6 +134,8 @@ class ScriptedQuorum final : public protocol::ClientLoop {
       return serve<protocol::FetchSnapshotRequest>(node, version, body);
     if (api_key == protocol::ApiVersionsRequest::kApiKey)
       return serve<protocol::ApiVersionsRequest>(node, version, body);
+    if (api_key == protocol::DescribeQuorumRequest::kApiKey)
+      return serve<protocol::DescribeQuorumRequest>(node, version, body);
     return serve<protocol::BrokerHeartbeatRequest>(node, version, body);
   }
 
@@ -129,6 +143,7 @@ class ScriptedQuorum final : public protocol::ClientLoop {
     protocol::ApiVersionsResponse response;
     response.api_keys = {{protocol::FetchRequest::kApiKey, 4, 18},
                          {protocol::FetchSnapshotRequest::kApiKey, 0, 1},
+                         {protocol::DescribeQuorumRequest::kApiKey, 0, 2},
                          {protocol::BrokerHeartbeatRequest::kApiKey, 0, max_heartbeat_version}};
     return response;
   }
@@ -136,6 +151,18 @@ class ScriptedQuorum final : public protocol::ClientLoop {
   protocol::BrokerHeartbeatResponse handle(std::uint16_t node,
                                            const protocol::BrokerHeartbeatRequest& /*request*/) const {
     return {.error_code = node == leader ? ErrorCode::NONE : ErrorCode::NOT_CONTROLLER};
+  }
+
+  protocol::DescribeQuorumResponse handle(std::uint16_t node,
+                                          const protocol::DescribeQuorumRequest& /*request*/) const {
+    if (denies_describe) return {.error_code = ErrorCode::CLUSTER_AUTHORIZATION_FAILED};
+    protocol::DescribeQuorumResponse response;
+    auto& partition = response.topics.emplace_back().partitions.emplace_back();
+    partition.error_code = check_leader(node, epoch);
+    partition.leader_id = leader;
+    partition.leader_epoch = epoch;
+    for (const auto& [id, health] : nodes) partition.current_voters.emplace_back().replica_id = id;
+    return response;
   }
 
   ErrorCode check_leader(std::uint16_t node, std::int32_t their_epoch) const {
@@ -153,6 +180,7 @@ class ScriptedQuorum final : public protocol::ClientLoop {
     partition.current_leader = {leader, epoch};
     partition.error_code = check_leader(node, asked.current_leader_epoch);
     if (partition.error_code != ErrorCode::NONE) return response;
+    acknowledged[request.replica_state.replica_id] = Offset{asked.fetch_offset};
     partition.high_watermark = high_watermark.value;
     if (snapshot_id && asked.fetch_offset < snapshot_id->end_offset.value) {
       partition.snapshot_id = {snapshot_id->end_offset.value, snapshot_id->epoch};
@@ -178,6 +206,7 @@ class ScriptedQuorum final : public protocol::ClientLoop {
 
   protocol::FetchSnapshotResponse handle(std::uint16_t node, const protocol::FetchSnapshotRequest& request) {
     const auto& asked = request.topics.front().partitions.front();
+    acknowledged.try_emplace(request.replica_id);
     protocol::FetchSnapshotResponse response;
     auto& partition = response.topics.emplace_back().partitions.emplace_back();
     partition.current_leader = {leader, epoch};

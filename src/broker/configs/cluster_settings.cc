@@ -69,10 +69,12 @@ Result<void> check_single_node_quorum(const Config& config) {
   for (const char* key : {kVotersKey, kBootstrapServersKey}) {
     const std::optional<ConfigValue> servers = given_value(config, key);
     if (!servers || servers->items.size() <= 1) continue;
-    return Error{Errc::unsupported,
-                 fmt::format("{}={}: Cordwood cannot be one of {} controllers. To join their cluster as a broker, set "
-                             "process.roles=broker",
-                             key, servers->text, servers->items.size())};
+    return Error{
+        Errc::unsupported,
+        fmt::format(
+            "{}={}: Cordwood cannot be one of {} controllers. Keep running this node's controller with Kafka, "
+            "and run only its broker with Cordwood: see \"Splitting a combined node\" in docs/guide/migrating.md",
+            key, servers->text, servers->items.size())};
   }
   return {};
 }
@@ -196,9 +198,11 @@ Result<void> finish_cluster_config(Config& config, Logger& logger) {
   choose_replica_selector(config, logger);
   if (!config.is_cluster_member) return {};
   if (std::ranges::count(config.controllers, std::optional(config.node_id), &ControllerAddress::id) > 0) {
-    return Error{Errc::invalid, fmt::format("node.id={} is the id of a controller in controller.quorum.voters; a "
-                                            "broker with process.roles=broker needs an id of its own",
-                                            config.node_id)};
+    return Error{Errc::invalid,
+                 fmt::format("node.id={} is the id of a controller in controller.quorum.voters; a "
+                             "broker with process.roles=broker needs an id of its own. To replace the broker of that "
+                             "node, see \"Splitting a combined node\" in docs/guide/migrating.md",
+                             config.node_id)};
   }
   TRY(check_advertised_hosts(config));
   TRY(check_inter_broker_listener(config, logger));

@@ -15,7 +15,8 @@ constexpr const char* kUseMatchingKafka =
     "copy topics out of it with `cordwood backup` and `cordwood restore BACKUP DIR TOPIC`.";
 constexpr const char* kCopyTopicsOut =
     "Keep this directory in its Kafka cluster: a broker joins it with process.roles=broker and "
-    "controller.quorum.bootstrap.servers. To serve its topics from a single node, copy them with "
+    "controller.quorum.bootstrap.servers. If the node is also a controller, first see \"Splitting a combined node\" in "
+    "docs/guide/migrating.md. To serve its topics from a single node, copy them with "
     "`cordwood backup` and `cordwood restore BACKUP DIR TOPIC`.";
 
 // Turns the warnings of the replay into notes. The start logs them when it replays the log itself.
@@ -177,6 +178,7 @@ void check_sole_node(const metadata::LoadedMetadata& loaded, const storage::Meta
 }
 
 bool is_observers_copy(const metadata::LoadedMetadata& loaded, NodeId us) {
+  if (loaded.quorum_state && loaded.quorum_state->is_brokers_copy) return true;
   std::vector<NodeId> controllers = loaded.leader_change_voters;
   if (!loaded.image.voters.empty()) {
     controllers.clear();
@@ -193,7 +195,7 @@ void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, co
                                       Findings& findings) {
   const NodeId us = meta.node_id;
   const std::vector<metadata::Voter>& voters = loaded.image.voters;
-  if (!loaded.has_records || voters.size() != 1 || voters.front().id != us) return;
+  if (!loaded.has_records || voters.size() != 1 || is_observers_copy(loaded, us)) return;
   // A new disk may hold the beginning of a log in which this node was once the voter.
   if (voters.front().directory_id != meta.directory_id) return;
   findings.push_back(
@@ -209,7 +211,7 @@ void advise_fetching_metadata_again(io::FileSystem& fs, const io::Path& metadata
   const io::Path log = io::join(metadata_dir, kMetadataPartition);
   const Result<std::optional<metadata::QuorumState>> state = metadata::read_quorum_state(fs, log);
   // The log of the quorum's last known leader may be the only one.
-  const bool is_a_copy = !state || !*state || (*state)->leader != us;
+  const bool is_a_copy = !state || !*state || (*state)->is_brokers_copy || (*state)->leader != us;
   for (Finding& finding : findings) {
     if (finding.kind != "metadata_log" || finding.code != Errc::corrupt || finding.path != log) continue;
     if (is_a_copy) {

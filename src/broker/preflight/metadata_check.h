@@ -21,7 +21,7 @@ void check_features(const metadata::LoadedMetadata& loaded, Findings& findings);
 // otherwise. `meta` identifies the metadata directory.
 void check_sole_node(const metadata::LoadedMetadata& loaded, const storage::MetaProperties& meta, Findings& findings);
 
-// Returns whether the log was written by controllers that do not include node `us`.
+// Returns whether the log is marked as a broker's copy, or was written by controllers that do not include node `us`.
 bool is_observers_copy(const metadata::LoadedMetadata& loaded, NodeId us);
 
 // For a cluster member. Rejects the directory of a single node that is still its own controller: no other controller

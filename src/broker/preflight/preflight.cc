@@ -12,6 +12,7 @@
 #include "broker/preflight/settings_check.h"
 #include "broker/preflight/tiered_storage.h"
 #include "broker/preflight/unserved_state.h"
+#include "broker/preflight/voter_log.h"
 #include "storage/directory_files.h"
 
 namespace cordwood::broker::preflight {
@@ -43,8 +44,12 @@ Report examine(io::FileSystem& fs, const Config& config) {
   report.is_member_directory = loaded && metadata_dir.meta && is_observers_copy(*loaded, metadata_dir.meta->node_id);
   if (config.is_cluster_member) {
     // The local copy of the metadata may be out of date, so ClusterWatch checks the cluster's.
-    if (loaded && is_ours && metadata_dir.meta) check_controller_was_handed_over(*loaded, *metadata_dir.meta, findings);
-    advise_fetching_metadata_again(fs, metadata_dir.path, config.node_id, findings);
+    const std::size_t earlier = findings.size();
+    if (is_ours && metadata_dir.meta) {
+      if (loaded) check_controller_was_handed_over(*loaded, *metadata_dir.meta, findings);
+      if (findings.size() == earlier) reject_voters_log(fs, metadata_dir.path, *metadata_dir.meta, findings);
+    }
+    if (findings.size() == earlier) advise_fetching_metadata_again(fs, metadata_dir.path, config.node_id, findings);
   } else if (loaded) {
     check_features(*loaded, findings);
     if (is_ours && metadata_dir.meta) check_sole_node(*loaded, *metadata_dir.meta, findings);

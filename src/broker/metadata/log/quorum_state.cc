@@ -36,18 +36,19 @@ Result<std::optional<NodeId>> node(const boost::json::object& object, const char
 std::string format_quorum_state(const QuorumState& state) {
   std::int32_t leader = state.leader ? state.leader->value : static_cast<std::int32_t>(kNobody);
   std::int32_t voted = state.voted ? state.voted->value : static_cast<std::int32_t>(kNobody);
+  const char* mark = state.is_brokers_copy ? R"("cordwoodBrokerCopy":true,)" : "";
   if (state.version == 1) {
-    return fmt::format(R"({{"leaderId":{},"leaderEpoch":{},"votedId":{},"votedDirectoryId":"{}","data_version":1}})", leader,
-                       state.leader_epoch, voted, state.voted_directory.to_string());
+    return fmt::format(R"({{"leaderId":{},"leaderEpoch":{},"votedId":{},"votedDirectoryId":"{}",{}"data_version":1}})", leader,
+                       state.leader_epoch, voted, state.voted_directory.to_string(), mark);
   }
   std::string voters;
   for (NodeId voter : state.voters) {
     voters += fmt::format(R"({}{{"voterId":{}}})", voters.empty() ? "" : ",", voter.value);
   }
   return fmt::format(
-      R"({{"clusterId":{},"leaderId":{},"leaderEpoch":{},"votedId":{},"appliedOffset":{},"currentVoters":[{}],"data_version":0}})",
+      R"({{"clusterId":{},"leaderId":{},"leaderEpoch":{},"votedId":{},"appliedOffset":{},"currentVoters":[{}],{}"data_version":0}})",
       boost::json::serialize(boost::json::string(state.cluster_id)), leader, state.leader_epoch, voted,
-      state.applied_offset, voters);
+      state.applied_offset, voters, mark);
 }
 
 Result<QuorumState> parse_quorum_state(std::string_view text, std::string_view where) {
@@ -63,6 +64,7 @@ Result<QuorumState> parse_quorum_state(std::string_view text, std::string_view w
                  fmt::format("{}: data_version {} is not supported (only 0 and 1 are)", where, version)};
   }
   state.version = static_cast<int>(version);
+  state.is_brokers_copy = object.contains("cordwoodBrokerCopy");
   state.leader = TRY(node(object, "leaderId", where));
   // -1 in a file written before any election; there is no epoch below 0.
   state.leader_epoch =

@@ -30,6 +30,8 @@ struct QuorumState {
   std::string cluster_id;                  // version 0; Kafka leaves it empty
   std::int64_t applied_offset = 0;         // version 0
   std::vector<NodeId> voters;              // version 0
+  // A Cordwood broker keeps this log as its copy. Kafka ignores the field, and drops it when it starts on the log.
+  bool is_brokers_copy = false;
   bool operator==(const QuorumState&) const = default;
 };
 

@@ -51,6 +51,20 @@ bool belongs_to_segments(std::string_view name) {
          name == "leader-epoch-checkpoint";
 }
 
+Result<void> write_state_of_copy(io::FileSystem& fs, const io::Path& directory, QuorumState state) {
+  state.is_brokers_copy = true;
+  // If the file stays behind, the epoch of the log counts, in Kafka too.
+  const Result<void> written = write_quorum_state(fs, directory, state);
+  return written || storage::is_shortage(written.error()) ? Result<void>() : written;
+}
+
+// The fetched records may name this node as a voter. The mark keeps the next start from taking them for a voter's log.
+Result<void> mark_as_copy(io::FileSystem& fs, const io::Path& directory) {
+  const Result<std::optional<QuorumState>> stored = read_quorum_state(fs, directory);
+  const QuorumState state = stored ? stored->value_or(QuorumState()) : QuorumState();
+  return state.is_brokers_copy ? Result<void>() : write_state_of_copy(fs, directory, state);
+}
+
 }  // namespace
 
 ObserverLog::ObserverLog(storage::LogEnvironment environment, std::unique_ptr<MetadataLog> log)
@@ -62,6 +76,7 @@ Result<ObserverLog> ObserverLog::open(const storage::LogEnvironment& environment
   LoadedMetadata loaded;
   loaded.directory = io::join(metadata_dir, kMetadataPartition);
   TRY(fs.create_directories(loaded.directory));
+  TRY(mark_as_copy(fs, loaded.directory));
   if (std::optional<LoadedSnapshot> snapshot = TRY(load_newest_snapshot(fs, loaded.directory, *environment.logger))) {
     loaded.snapshot = snapshot->id;
     contents.snapshot = std::move(snapshot->image);
@@ -118,9 +133,7 @@ void ObserverLog::set_high_watermark(Offset offset) {
 Result<void> ObserverLog::set_quorum_state(const QuorumState& state) {
   if (quorum_state_ == state) return {};
   quorum_state_ = state;
-  // If the file stays behind, the epoch of the log counts, in Kafka too.
-  const Result<void> written = write_quorum_state(*environment_.fs, log()->directory(), state);
-  return written || storage::is_shortage(written.error()) ? Result<void>() : written;
+  return write_state_of_copy(*environment_.fs, log()->directory(), state);
 }
 
 Result<std::optional<Image>> ObserverLog::add_snapshot_part(const FetchedSnapshotPart& part) {

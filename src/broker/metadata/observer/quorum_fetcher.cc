@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/common/node_errors.h"
+#include "protocol/messages/describe_quorum.h"
 #include "protocol/messages/fetch.h"
 #include "protocol/messages/fetch_snapshot.h"
 
@@ -14,6 +15,7 @@ namespace {
 
 using protocol::ErrorCode;
 
+constexpr std::int32_t kNoQuorumReplicaId = -1;
 constexpr std::int16_t kMinQuorumFetchVersion = 15;  // has ReplicaState
 // From this version on, the leader responds as soon as its high watermark passes the observer's (KIP-1166).
 constexpr std::int16_t kHighWatermarkFetchVersion = 18;
@@ -54,6 +56,18 @@ Result<void> check_leader_response(Result<protocol::ResponseBody> body, std::int
   const ErrorCode error = read_leader_report<Report>(reply.message, reply.message.responses).error;
   if (error == ErrorCode::NONE) return {};
   return Error{Errc::io, std::string(describe_node_error(error))};
+}
+
+// Voters are stored in control batches and in snapshots.
+bool may_change_voters(const FetchedMetadata& fetched) {
+  const auto* records = std::get_if<FetchedRecords>(&fetched.content);
+  if (records == nullptr) return true;
+  for (BytesView rest = records->batches; !rest.empty();) {
+    const Result<record::BatchView> batch = record::BatchView::parse(rest);
+    if (!batch || batch->header().is_control()) return true;
+    rest = rest.subspan(batch->bytes().size());
+  }
+  return false;
 }
 
 }  // namespace
@@ -104,6 +118,7 @@ void QuorumFetcher::send() {
   loop_.cancel(std::exchange(timer_, 0));
   if (!sink_is_ready_) return fetch(Purpose::probe);
   if (download_) return fetch_snapshot(*download_);
+  if (is_voter_check_due()) return check_voters();
   fetch(Purpose::follow);
 }
 
@@ -135,6 +150,44 @@ void QuorumFetcher::call(Request request, std::int16_t min_version, DurationMs t
                      .done = std::move(done)});
 }
 
+bool QuorumFetcher::is_voter_check_due() const {
+  const bool is_at_leader = failures_ == 0 && found_at_ == target_ && controller_.epoch() == epoch_;
+  return is_at_leader && voter_check_.epoch != epoch_ &&
+         controller_.versions_of(protocol::DescribeQuorumRequest::kApiKey).has_value();
+}
+
+void QuorumFetcher::check_voters() {
+  protocol::DescribeQuorumRequest request;
+  auto& topic = request.topics.emplace_back();
+  topic.topic_name = kClusterMetadata;
+  topic.partitions.emplace_back();
+  call<protocol::DescribeQuorumResponse>(std::move(request), protocol::DescribeQuorumRequest::kMinVersion,
+                                         options_.request_timeout, [this](const auto& reply) {
+                                           on_voters(reply.message);
+                                           send();
+                                         });
+}
+
+// After an error, such as a missing permission to describe the cluster, the fetches go on without an id.
+void QuorumFetcher::on_voters(const protocol::DescribeQuorumResponse& response) {
+  voter_check_ = {.epoch = epoch_};
+  if (response.error_code != ErrorCode::NONE || response.topics.empty() || response.topics.front().partitions.empty()) {
+    return;
+  }
+  const auto& quorum = response.topics.front().partitions.front();
+  if (quorum.error_code != ErrorCode::NONE || quorum.leader_epoch != epoch_) return;
+  // A leader that has removed itself from the voters rejects fetches with its id too.
+  voter_check_.may_use_own_id = NodeId{quorum.leader_id} != options_.node_id &&
+                                std::ranges::none_of(quorum.current_voters, [&](const auto& voter) {
+                                  return NodeId{voter.replica_id} == options_.node_id;
+                                });
+  if (voter_check_.may_use_own_id || std::exchange(has_logged_shared_id_, true)) return;
+  logger_.warn(
+      "node.id={0} is also the id of a voter in the controller quorum. This broker does not vote, so keep Kafka's "
+      "controller {0} running. If the two are not meant to share an id, give the broker another one",
+      options_.node_id);
+}
+
 protocol::FetchRequest QuorumFetcher::fetch_request(Purpose purpose) const {
   DurationMs wait = purpose == Purpose::probe ? DurationMs{0} : kQuorumFetchWait;
   if (position_.high_watermark < position_.end_offset &&
@@ -144,7 +197,8 @@ protocol::FetchRequest QuorumFetcher::fetch_request(Purpose purpose) const {
   }
   protocol::FetchRequest request;
   request.cluster_id = options_.cluster_id;
-  request.replica_state.replica_id = options_.node_id.value;
+  const bool uses_own_id = voter_check_.epoch == epoch_ && voter_check_.may_use_own_id;
+  request.replica_state.replica_id = uses_own_id ? options_.node_id.value : kNoQuorumReplicaId;
   request.max_wait_ms = static_cast<std::int32_t>(wait.value);
   request.max_bytes = purpose == Purpose::probe ? 1 : as_max_bytes(options_.fetch_max_bytes);
   auto& topic = request.topics.emplace_back();
@@ -188,7 +242,7 @@ void QuorumFetcher::on_fetch(protocol::Reply<protocol::FetchResponse> reply, Pur
 void QuorumFetcher::fetch_snapshot(const Download& download) {
   protocol::FetchSnapshotRequest request;
   request.cluster_id = options_.cluster_id;
-  request.replica_id = options_.node_id.value;
+  request.replica_id = kNoQuorumReplicaId;
   request.max_bytes = as_max_bytes(options_.snapshot_max_bytes);
   auto& topic = request.topics.emplace_back();
   topic.name = kClusterMetadata;
@@ -228,6 +282,7 @@ void QuorumFetcher::on_snapshot_part(protocol::Reply<protocol::FetchSnapshotResp
 void QuorumFetcher::deliver(FetchedMetadata fetched) {
   fetched.leader = leader_;
   fetched.leader_epoch = epoch_;
+  if (may_change_voters(fetched)) voter_check_ = {};
   sink_is_ready_ = false;
   send_after(kProbeInterval);
   options_.sink(std::move(fetched));

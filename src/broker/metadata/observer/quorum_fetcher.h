@@ -6,6 +6,10 @@
 // A bootstrap name may lead each new connection to another controller. So the fetcher also probes the leader's own
 // endpoint, and gives that to ActiveController once the leader has responded there.
 //
+// The leader counts a fetch with a voter's id as that voter's acknowledgement. So a fetch carries no replica id, unless
+// the leader of its epoch has confirmed that no voter has the broker's id, and the fetcher has received nothing since
+// that can change the voters. The id only serves to list the broker as an observer in DescribeQuorum.
+//
 // Thread safety: create it anywhere, use it on the control loop, and destroy it after that loop has stopped.
 #pragma once
 
@@ -28,6 +32,7 @@
 #include "protocol/error_code.h"
 
 namespace cordwood::protocol {
+struct DescribeQuorumResponse;
 struct FetchRequest;
 struct FetchResponse;
 struct FetchSnapshotResponse;
@@ -71,6 +76,10 @@ class QuorumFetcher {
     SnapshotId id;
     FilePosition position{0};
   };
+  struct VoterCheck {
+    std::int32_t epoch = -1;
+    bool may_use_own_id = false;
+  };
   // What a response says about the quorum.
   struct LeaderReport {
     protocol::ErrorCode error = protocol::ErrorCode::NONE;
@@ -84,6 +93,9 @@ class QuorumFetcher {
   template <class Response, class Request>
   void call(Request request, std::int16_t min_version, DurationMs timeout,
             std::function<void(protocol::Reply<Response>)> handle);
+  bool is_voter_check_due() const;
+  void check_voters();
+  void on_voters(const protocol::DescribeQuorumResponse& response);
   protocol::FetchRequest fetch_request(Purpose purpose) const;
   void fetch(Purpose purpose);
   void on_fetch(protocol::Reply<protocol::FetchResponse> reply, Purpose purpose);
@@ -121,6 +133,8 @@ class QuorumFetcher {
   std::int32_t epoch_ = 0;  // the highest leader epoch seen
   std::optional<NodeId> leader_;
   bool epoch_is_from_local_log_ = false;
+  VoterCheck voter_check_;
+  bool has_logged_shared_id_ = false;
   int failures_ = 0;  // since the last response from a leader
   MonotonicNs next_warning_;
   MonotonicNs next_request_warning_{0};
