@@ -37,11 +37,12 @@ PRODUCE = REQUEST | {"pwrite64": 1}
 # Batches that arrive together are written together.
 GATHERED = REQUEST | {"pwritev": 1}
 # Less than 16 KiB is copied into the response. More goes out with sendfile, between a header and a trailer.
-SMALL_FETCH = REQUEST | {"pread64": 1}
-LARGE_FETCH = REQUEST | {"sendfile": 1, "sendto": 2}
-TLS_FETCH = REQUEST | {"preadv2": 1}
+# Before either, one read checks the header of the first batch.
+SMALL_FETCH = REQUEST | {"pread64": 2}
+LARGE_FETCH = REQUEST | {"pread64": 1, "sendfile": 1, "sendto": 2}
+TLS_FETCH = REQUEST | {"pread64": 1, "preadv2": 1}
 # One loop iteration each for the fetch, for the produce request, and for completing the fetch.
-WOKEN = {"epoll_wait": 3, "recvfrom": 2, "pwrite64": 1, "pread64": 1, "sendto": 2}
+WOKEN = {"epoll_wait": 3, "recvfrom": 2, "pwrite64": 1, "pread64": 2, "sendto": 2}
 EXPIRED = REQUEST | {"epoll_wait": 2}
 
 # The producers are idempotent and use acks=all, as Java's does by default, unless a case says otherwise.
@@ -85,10 +86,10 @@ CASES = {
     "fetch_large": (fetch, LARGE | {"batches": 4}, LARGE_FETCH),
     # Away from the end of the log, the broker reads batch headers to find where the response starts and ends.
     # It also asks the kernel whether sendfile would wait for the disk.
-    "fetch_lagging": (lagging_fetch, {}, LARGE_FETCH | {"preadv2": 3, "cachestat": 1}),
+    "fetch_lagging": (lagging_fetch, {}, LARGE_FETCH | {"pread64": 0, "preadv2": 3, "cachestat": 1}),
     "fetch_session": (fetch, {"session": True}, SMALL_FETCH),
     "fetch_session_large": (fetch, LARGE | {"batches": 4, "session": True}, LARGE_FETCH),
-    "fetch_session_10_partitions": (fetch, {"session": True, "partitions": 10}, SMALL_FETCH | {"pread64": 10}),
+    "fetch_session_10_partitions": (fetch, {"session": True, "partitions": 10}, SMALL_FETCH | {"pread64": 20}),
     "fetch_read_committed": (transactional_fetch, {"committed": True}, SMALL_FETCH),
     "fetch_read_committed_aborted": (transactional_fetch, {"committed": False}, SMALL_FETCH | {"preadv2": 1}),
     "fetch_v4": (fetch, {"version": 4}, SMALL_FETCH),
@@ -98,15 +99,15 @@ CASES = {
     "fetch_tls_large": (fetch, LARGE | {"batches": 4, "tls": True}, TLS_FETCH | in_openssl(1, 5)),
     "fetch_woken": (woken_fetch, {}, WOKEN),
     "fetch_woken_session": (woken_fetch, {"session": True}, WOKEN),
-    # Their responses share one read.
-    "fetch_woken_3_consumers": (woken_fetch, {"consumers": 3}, WOKEN | {"recvfrom": 4, "sendto": 4}),
+    # Their responses share one read of the records.
+    "fetch_woken_3_consumers": (woken_fetch, {"consumers": 3}, WOKEN | {"recvfrom": 4, "pread64": 4, "sendto": 4}),
     # The write goes to the other loop's eventfd.
     "fetch_woken_from_other_loop": (woken_fetch, {"settings": TWO_LOOPS}, WOKEN | {"write": 1}),
     # Consumers move to their producer's loop. They then cost as much as on a broker with one loop.
     "fetch_woken_after_moves": (
         woken_fetch,
         {"settings": {"num.network.threads": 4}, "consumers": 3, "may_move": True},
-        WOKEN | {"recvfrom": 4, "sendto": 4},
+        WOKEN | {"recvfrom": 4, "pread64": 4, "sendto": 4},
     ),
     "fetch_timeout": (expired_fetch, {}, EXPIRED),
     "fetch_timeout_session": (expired_fetch, {"session": True}, EXPIRED),

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <span>
 #include <utility>
@@ -35,16 +36,27 @@ Result<FilePosition> read_limit_position(const SegmentList& list, std::size_t in
   return first_hidden ? first_hidden->position : whole;
 }
 
-// Serves a read at the tail of the log without looking at any batch header. Returns an empty range unless the read
-// starts at one of the latest appends and everything up to `limit` fits. A read that may wait never comes here, so it
-// still finds whatever has happened to the file.
+// `range` must be in the page cache.
+bool starts_with_batch_at(const FileRange& range, Offset base_offset) {
+  std::array<std::byte, record::kHeaderSize> header{};
+  const Result<std::size_t> size = range.source->read_at(range.position, header);
+  if (!size) return false;
+  const Result<BatchInfo> batch = describe_batch(BytesView(header).first(*size), range.position);
+  return batch && batch->magic == 2 && batch->base_offset == base_offset && batch->last_offset >= base_offset &&
+         batch->size <= range.size;
+}
+
+// Serves a read at the tail of the log without a search. Returns an empty range unless the read starts at one of the
+// latest appends, everything up to `limit` fits, and the first header is intact. The search then reports a corrupt
+// header, which clients cannot handle.
 Result<FileRange> read_recent_appends(const SegmentList& list, std::size_t index, const LogEnd& log_end, Offset limit,
                                       const ReadOptions& options) {
   const std::optional<FilePosition> start = list[index]->find_recent_append(options.from);
   if (!start) return FileRange();
   const FilePosition end = TRY(read_limit_position(list, index, log_end, limit, ReadMode::cached_only));
   if (*start >= end || end - *start > options.max_bytes) return FileRange();
-  return list[index]->cached_range(*start, end);
+  FileRange range = TRY(list[index]->cached_range(*start, end));
+  return starts_with_batch_at(range, options.from) ? std::move(range) : FileRange();
 }
 
 bool may_index_aborts(const std::shared_ptr<Segment>& segment) {

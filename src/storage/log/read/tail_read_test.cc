@@ -49,17 +49,29 @@ class TailRead : public testing::Test {
   std::shared_ptr<PartitionLog> log;
 };
 
-TEST_F(TailRead, ReadsNoHeaderForTheLatestAppends) {
+TEST_F(TailRead, ReadsOnlyTheFirstHeaderOfTheLatestAppends) {
   log->update_config(LogConfig());
   constexpr auto kRemembered = static_cast<std::int64_t>(segment_parts::RecentAppends::kCapacity);
   for (std::int64_t i = 0; i <= kRemembered; ++i) append(*log, {.records = 2});
   // The high watermark stays below the log end.
   ByteVector batch = make_batch({});
   log->append_as_leader(batch, LeaderEpoch{0}, AppendOrigin::client);
-  EXPECT_EQ(file_reads_from(Offset{2 * kRemembered}), 0);
-  EXPECT_EQ(file_reads_from(Offset{4}), 0);
-  EXPECT_GT(file_reads_from(Offset{5}), 0) << "inside a batch";
-  EXPECT_GT(file_reads_from(Offset{2}), 0) << "too long ago";
+  EXPECT_EQ(file_reads_from(Offset{2 * kRemembered}), 1);
+  EXPECT_EQ(file_reads_from(Offset{4}), 1);
+  EXPECT_GT(file_reads_from(Offset{5}), 1) << "inside a batch";
+  EXPECT_GT(file_reads_from(Offset{2}), 1) << "too long ago";
+}
+
+TEST_F(TailRead, ReportsACorruptHeaderOfTheLatestAppends) {
+  append(*log, {});
+  append(*log, {});
+  const auto file = disk.open(io::join(log->directory(), "00000000000000000000.log"), io::OpenMode::read_write).value();
+  const ReadOptions options{Offset{0}, ByteCount{1 * MiB}};
+  for (const std::size_t zeros : {std::size_t{12}, record::kHeaderSize}) {
+    file->write_at(FilePosition{0}, ByteVector(zeros)).value();
+    EXPECT_FALSE(log->read_if_cached(options).value().has_value());
+    EXPECT_EQ(log->read(options).error().code, Errc::corrupt);
+  }
 }
 
 TEST_F(TailRead, ForgetsTruncatedAppends) {
