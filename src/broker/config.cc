@@ -16,6 +16,7 @@
 #include "broker/configs/groups/streams_group_settings.h"
 #include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/log/cordoned_dirs.h"
 #include "broker/configs/log/roll_limits.h"
 #include "broker/configs/placeholders.h"
 #include "broker/configs/security/provided_values.h"
@@ -39,12 +40,16 @@ Given last_values(const std::vector<Setting>& settings) {
   return given;
 }
 
+bool is_read_from_file(const BrokerKey& key) {
+  return key.effect != Effect::ignored && key.scope != configs::Scope::dynamic_only;
+}
+
 Result<void> check_names(const std::vector<Setting>& settings, Logger& logger) {
   const Given given = last_values(settings);
   std::set<std::string> told;
   for (const Setting& setting : settings) {
     const BrokerKey* key = configs::find_broker_key(setting.key);
-    if (key != nullptr && key->effect != Effect::ignored) continue;
+    if (key != nullptr && is_read_from_file(*key)) continue;
     // check_security_settings() checks the keys of listeners.
     if (setting.key.starts_with("config.providers") || setting.key.starts_with("listener.name.")) continue;
     if (configs::is_tiering_plugin_key(given, setting.key)) continue;  // for finish_remote_log_config()
@@ -60,6 +65,9 @@ Result<void> check_names(const std::vector<Setting>& settings, Logger& logger) {
     if (!told.insert(setting.key).second) continue;
     if (key == nullptr) {
       logger.warn("unknown key '{}'{} is ignored{}", setting.key, place, hint);
+    } else if (key->scope == configs::Scope::dynamic_only) {
+      logger.warn("key '{}'{} has no effect, because it is only a dynamic setting; set it with `cordwood configs`",
+                  setting.key, place);
     } else {
       logger.warn("key '{}'{} has no effect in Cordwood", setting.key, place);
     }
@@ -137,7 +145,7 @@ std::string maximum_if_exceeded(const BrokerKey& key, std::string_view text) {
 Result<void> check_values(const Given& given) {
   for (const BrokerKey& key : configs::broker_keys()) {
     auto at = given.find(std::string(key.name));
-    if (at == given.end()) continue;
+    if (at == given.end() || key.scope == configs::Scope::dynamic_only) continue;
     // A key without effect keeps a placeholder that could not be resolved, and Kafka checks only resolved values.
     if (configs::has_placeholder(given, at->second) &&
         (key.effect == Effect::ignored || (configs::needs_secured_listener(key) && !configs::has_secured_listener(given)))) {
@@ -184,6 +192,9 @@ Result<void> check_together(const Config& config) {
   if (config.remote_log.is_enabled) {
     const auto error = configs::check_tiering_defaults(config, nothing_dynamic, configs::DefaultsChecked::at_startup);
     if (error) return Error{Errc::invalid, *error};
+  }
+  if (const auto cordoned = value_of(config.given, configs::kCordonedLogDirsKey)) {
+    if (const auto error = configs::check_cordoned_log_dirs(config, cordoned->text)) return Error{Errc::invalid, *error};
   }
   if (config.group_min_session_timeout_ms > config.group_max_session_timeout_ms) {
     return Error{Errc::invalid,

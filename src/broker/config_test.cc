@@ -234,7 +234,7 @@ log.retention.check.interval.ms=300000
   EXPECT_EQ(config->num_network_threads, 3);
   EXPECT_EQ(config->num_partitions, 2);
   EXPECT_TRUE(logger.contains("WARN key 'num.io.threads' in server.properties line 11 has no effect in Cordwood"));
-  EXPECT_TRUE(logger.contains("WARN key 'socket.send.buffer.bytes' in server.properties line 12 has no effect"));
+  EXPECT_FALSE(logger.contains("socket.send.buffer.bytes"));
   for (const std::string& line : logger.lines()) EXPECT_NE(line.find("has no effect"), std::string::npos) << line;
 }
 
@@ -345,8 +345,9 @@ TEST(Config, RefusesWhatWouldNotStandAlone) {
             "process.roles=controller: Cordwood cannot be the controller of other nodes. Run Apache Kafka as the "
             "controller, and Cordwood with process.roles=broker");
   EXPECT_EQ(fault_of({{"controller.quorum.voters", "1@a:1,2@b:1"}}, Errc::unsupported),
-            "controller.quorum.voters=1@a:1,2@b:1: Cordwood cannot be one of 2 controllers. To join their cluster as a "
-            "broker, set process.roles=broker");
+            "controller.quorum.voters=1@a:1,2@b:1: Cordwood cannot be one of 2 controllers. Keep running this node's "
+            "controller with Kafka, and run only its broker with Cordwood: see \"Splitting a combined node\" in "
+            "docs/guide/migrating.md");
 }
 
 TEST(Config, ReadsListeners) {

@@ -13,12 +13,14 @@
 #include "broker/configs/config_value.h"
 #include "broker/configs/hints/key_suggestion.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/log/cordoned_dirs.h"
 #include "broker/configs/security/dynamic_placeholders.h"
 #include "broker/configs/security/listener_settings.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/setting_messages.h"
 #include "broker/configs/tiering/plugin_settings.h"
 #include "broker/configs/topic_config_keys.h"
+#include "broker/metadata/features.h"
 #include "storage/text_number.h"
 
 namespace cordwood::broker {
@@ -130,6 +132,16 @@ std::optional<std::string> overridden_min_isr_warning(const Config& config, cons
       kMinIsrKey, *wanted, *actual);
 }
 
+std::optional<std::string> unreported_cordon_warning(const Config& config, const metadata::Image& before,
+                                                     const metadata::Image& after) {
+  if (before.next_offset != Offset{0} || after.metadata_version() >= metadata::kCordonedDirectoriesFrom ||
+      configs::cordoned_log_dirs(config, after) != config.log_dirs) {
+    return std::nullopt;
+  }
+  return "cordoned.log.dirs covers every log directory, but the controller keeps placing replicas on this broker below "
+         "metadata.version 4.3-IV0. Raise that level with `cordwood features upgrade`";
+}
+
 }  // namespace
 
 ConnectionLimitSettings connection_limit_settings(const Config& config, const metadata::Image& image) {
@@ -153,14 +165,8 @@ bool is_partition_verification_enabled(const Config& config, const metadata::Ima
 }
 
 std::optional<std::int64_t> log_move_rate(const Config& config, const metadata::Image& image) {
-  for (const metadata::ConfigResource& resource : dynamic_resources_of(config)) {
-    const metadata::ConfigValues& values = image.config(resource);
-    const auto found = values.find(kLogMoveRateKey);
-    if (found == values.end()) continue;
-    const auto rate = storage::parse_number<std::int64_t>(configs::trim(found->second));
-    if (rate >= 0) return rate;
-  }
-  return std::nullopt;
+  const auto value = configs::dynamic_broker_value(config, image, kLogMoveRateKey);
+  return value ? std::optional(value->integer) : std::nullopt;
 }
 
 std::int32_t replica_fetcher_count(const Config& config, const metadata::Image& image) {
@@ -181,13 +187,13 @@ RemoteLogConfig remote_log_settings(const Config& config, const metadata::Image&
 
 bool is_applied_dynamically(std::string_view key) {
   if (key == kReplicaFetchersKey || is_dynamic_remote_log_key(key)) return true;
-  for (const char* own :
-       {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey, kProducerIdExpirationKey,
-        kPartitionVerificationKey, "group.consumer.assignment.interval.ms", "group.consumer.assignor.offload.enable",
-        "group.share.assignment.interval.ms", "group.share.assignor.offload.enable",
-        "group.streams.assignment.interval.ms", "group.streams.assignor.offload.enable",
-        "errors.deadletterqueue.auto.create.topics.enable", "errors.deadletterqueue.topic.name.prefix",
-        "leader.replication.throttled.rate", "follower.replication.throttled.rate", kLogMoveRateKey}) {
+  for (const char* own : {kMaxConnectionsKey, kMaxConnectionsPerIpKey, kConnectionOverridesKey,
+                          kProducerIdExpirationKey, kPartitionVerificationKey, "group.consumer.assignment.interval.ms",
+                          "group.consumer.assignor.offload.enable", "group.share.assignment.interval.ms",
+                          "group.share.assignor.offload.enable", "group.streams.assignment.interval.ms",
+                          "group.streams.assignor.offload.enable", "errors.deadletterqueue.auto.create.topics.enable",
+                          "errors.deadletterqueue.topic.name.prefix", "leader.replication.throttled.rate",
+                          "follower.replication.throttled.rate", kLogMoveRateKey, configs::kCordonedLogDirsKey}) {
     if (key == own) return true;
   }
   if (std::ranges::count(configs::cleaner_keys(), key) > 0) return true;
@@ -222,6 +228,7 @@ std::vector<std::string> dynamic_setting_warnings(const Config& config, const me
     }
   }
   if (auto warning = overridden_min_isr_warning(config, before, after)) warnings.push_back(*std::move(warning));
+  if (auto warning = unreported_cordon_warning(config, before, after)) warnings.push_back(*std::move(warning));
   return warnings;
 }
 

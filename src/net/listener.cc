@@ -12,11 +12,11 @@
 #include "base/check.h"
 #include "net/admission/full_signal.h"
 #include "net/admission/slot_reclaimer.h"
+#include "security/transport/socket_buffers.h"
 
 namespace cordwood::net {
 namespace {
 
-constexpr int kBacklog = 1024;
 constexpr int kAcceptsPerTurn = 64;
 constexpr DurationMs kPauseForLack{100};
 
@@ -72,6 +72,8 @@ Result<std::unique_ptr<Listener>> Listener::bind(const ListenerOptions& options)
   UniqueFd socket(::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!socket.valid()) return cannot_listen(options, errno);
   set_option(socket.get(), SOL_SOCKET, SO_REUSEADDR, 1);
+  set_socket_buffer(socket.get(), SocketBuffer::send, options.send_buffer);
+  set_socket_buffer(socket.get(), SocketBuffer::receive, options.receive_buffer);
   if (address.family() == AF_INET6) set_option(socket.get(), IPPROTO_IPV6, IPV6_V6ONLY, both_families ? 0 : 1);
   if (::bind(socket.get(), address.raw(), address.length) != 0) return cannot_listen(options, errno);
   std::uint16_t port = local_address(socket.get()).port();
@@ -82,7 +84,7 @@ Listener::Listener(ListenerOptions options, UniqueFd socket, std::uint16_t port)
     : options_(std::move(options)), socket_(std::move(socket)), port_(port) {}
 
 Result<void> Listener::listen() {
-  if (::listen(socket_.get(), kBacklog) != 0) return cannot_listen(options_, errno);
+  if (::listen(socket_.get(), options_.backlog) != 0) return cannot_listen(options_, errno);
   return {};
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/clock.h"
@@ -32,6 +33,10 @@ struct ListenerOptions {
   bool dual_stack = true;   // whether 0.0.0.0 and :: each accept both IPv4 and IPv6, as they do in Java
   protocol::SecurityProtocol security_protocol = protocol::SecurityProtocol::plaintext;
   ByteCount sasl_max_receive_size{512 * KiB};  // the largest request before a SASL login has succeeded
+  int backlog = 1024;
+  // SO_SNDBUF and SO_RCVBUF of accepted connections. Without a value, the kernel tunes the buffer.
+  std::optional<ByteCount> send_buffer = std::nullopt;
+  std::optional<ByteCount> receive_buffer = std::nullopt;
 };
 
 // After bind() one thread: the loop given to start().

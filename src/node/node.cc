@@ -19,6 +19,7 @@
 #include "node/memory/memory_report.h"
 #include "node/monitoring/node_metrics.h"
 #include "node/outbound_security.h"
+#include "node/sockets/socket_settings.h"
 #include "node/start_waiter.h"
 
 namespace cordwood::node {
@@ -68,6 +69,7 @@ Result<std::unique_ptr<Node>> Node::bind(storage::LogEnvironment environment, br
   if (!environment.memory) environment.memory = TRY(broker::memory_budget_for(config));
   net::ServerOptions options = TRY(server_options(config));
   options.memory = environment.memory;
+  apply_socket_settings(environment, config, options.listeners);
   std::unique_ptr<Node> node(new Node(std::move(environment), std::move(config), std::move(options)));
   TRY(node->server_.bind());
   for (const auto& bound : node->server_.bound()) node->config_.set_bound_port(bound.name, bound.port);
@@ -129,6 +131,7 @@ Result<void> Node::start(broker::Broker::StartOptions options) {
   if (has_other_nodes) {
     if (options.network == nullptr) {
       network_ = std::make_unique<net::SocketNetwork>(*environment_.clock, *environment_.logger);
+      network_->set_broker_receive_buffer(replica_receive_buffer(environment_, config_));
       TRY(open_outbound_security(config_, {*environment_.fs, *environment_.clock, *environment_.logger}, *network_));
       options.network = network_.get();
     }

@@ -42,7 +42,7 @@ def test_the_broker_warns_about_exactly_the_keys_listed_without_effect(start_bro
     output = start_broker(settings=settings).output()
     warned = {re.search(r"'(.+?)'", line)[1] for line in output.splitlines() if "no effect" in line}
     listed = configuration_page.PAGE.read_text().split("### Ignored broker settings")[1].split("###")[0]
-    assert len(warned) > 50
+    assert warned == {name for name in settings if BROKER_KEYS[name].effect == "ignored"} != set()
     assert warned == {name for name in settings if f"`{name}`" in listed}
 
 
@@ -65,7 +65,7 @@ def alter(connection, resource_type, resource_name, name, value, validate_only=F
     return result["error_message"] if result["error_code"] else None
 
 
-def test_the_dynamic_column_matches_the_broker(start_broker):
+def test_the_dynamic_column_matches_the_broker(start_broker, cordwood):
     def warnings_of(broker):
         broker.stop()
         return "\n".join(line for line in broker.output().splitlines() if "no effect" in line)
@@ -73,6 +73,7 @@ def test_the_dynamic_column_matches_the_broker(start_broker):
     keys = [key for key in BROKER_KEYS.values() if key.needs_description]
     errors = {}
     first = start_broker()
+    cordwood("features", "--bootstrap-server", first.address(), "upgrade", "--feature", "metadata.version=30")
     with wire.Connection(first.port) as connection:
         for key in keys:
             value = "1" if key.default is None else key.kafka_default or ""

@@ -12,6 +12,7 @@
 #include "broker/configs/cluster_settings.h"
 #include "broker/lifecycle/role.h"
 #include "broker/metadata/controller_channel.h"
+#include "broker/metadata/cordon_change.h"
 #include "broker/metadata/features.h"
 #include "broker/replication/leader/forgotten_batches.h"
 #include "protocol/messages/api_versions.h"
@@ -91,6 +92,9 @@ void ControllerSession::on_image(const metadata::Image& image) {
   const bool is_any_leaving = std::ranges::any_of(
       image.brokers, [](const auto& entry) { return entry.second.in_controlled_shutdown && !entry.second.fenced; });
   if ((!is_unfenced && membership_.is_unfencing_allowed()) || is_any_leaving) membership_.hurry();
+  if (is_unfenced && metadata::cordon_change(image, own->first, broker_.logs().cordoned_directories())) {
+    membership_.hurry();
+  }
 
   // The controller drops the directories of a registration below this metadata.version.
   if (is_registered && own->second.log_dirs.empty() && image.metadata_version() >= metadata::kDirectoryIdsFrom &&
@@ -236,7 +240,7 @@ void ControllerSession::send(const Membership::Heartbeat& heartbeat) {
   request.want_fence = heartbeat.want_fence;
   request.want_shut_down = heartbeat.want_shut_down;
   request.offline_log_dirs = heartbeat.offline_directories;
-  if (!heartbeat.want_fence) request.cordoned_log_dirs.emplace();
+  if (!heartbeat.want_fence) request.cordoned_log_dirs = broker_.logs().cordoned_directories();
 
   const auto on_reply = [this](Result<protocol::Reply<protocol::BrokerHeartbeatResponse>> reply) {
     const Membership::Outcome outcome = reply ? std::optional(reply->message.error_code) : std::nullopt;

@@ -11,6 +11,7 @@
 #include "base/text/strings.h"
 #include "broker/configs/broker_configs.h"
 #include "broker/configs/group_configs.h"
+#include "broker/configs/log/cordoned_dirs.h"
 #include "broker/configs/log/roll_limits.h"
 #include "broker/configs/security/dynamic_placeholders.h"
 #include "broker/configs/tiering/tiering_rules.h"
@@ -159,6 +160,39 @@ Refusal check_min_insync_replicas(const Image& image, const ResourceChange& reso
   return {};
 }
 
+Refusal check_cordoning(const Config& config, const Image& image, const ResourceChange& resource,
+                        const ConfigValues& after) {
+  const auto value = after.find(kCordonedLogDirsKey);
+  if (value == after.end() || std::ranges::count(names_of(resource.changes), value->first) == 0) return {};
+  if (const auto error = check_cordoned_log_dirs(config, value->second)) {
+    return invalid_request("requirement failed: " + *error);
+  }
+  if (image.metadata_version() >= metadata::kCordonedDirectoriesFrom) return {};
+  return invalid_config(
+      "The cordoned.log.dirs configuration value cannot be set because it requires metadata.version >= 4.3-IV0");
+}
+
+// A value that is already stored must not block the change of another key, even if it is invalid.
+Refusal validate_broker(const Config& config, const Image& image, const ResourceChange& resource,
+                        const ConfigValues& before, const ConfigValues& after) {
+  ConfigValues checked = after;
+  for (const auto& [name, value] : after) {
+    if (const auto old = before.find(name); old != before.end() && old->second == value) {
+      const BrokerKey* key = find_broker_key(name);
+      if (key != nullptr && !read_config_value(*key, value)) checked.erase(name);
+      continue;
+    }
+    const Result<void> plain = reject_dynamic_placeholder(name, value);
+    if (!plain) return invalid_request(plain.error().what);
+    if (const auto error = check_roll_limit(name, value)) return invalid_request("requirement failed: " + *error);
+  }
+  if (auto fault = validate_dynamic_broker_configs(config, image, checked, resource.name.empty())) {
+    return invalid_request(*fault);
+  }
+  if (Refusal refusal = check_cordoning(config, image, resource, after); is_refused(refusal)) return refusal;
+  return check_min_insync_replicas(image, resource, before, after);
+}
+
 Refusal validate(const Config& config, const Image& image, const ResourceChange& resource, const ConfigValues& before,
                  const ConfigValues& after) {
   switch (static_cast<ResourceType>(resource.type)) {
@@ -174,17 +208,7 @@ Refusal validate(const Config& config, const Image& image, const ResourceChange&
       }
       return {};
     case ResourceType::broker:
-      for (const auto& [name, value] : after) {
-        // A value that is already stored must not block the change of another key.
-        if (const auto old = before.find(name); old != before.end() && old->second == value) continue;
-        const Result<void> plain = reject_dynamic_placeholder(name, value);
-        if (!plain) return invalid_request(plain.error().what);
-        if (const auto error = check_roll_limit(name, value)) return invalid_request("requirement failed: " + *error);
-      }
-      if (auto fault = validate_dynamic_broker_configs(config, image, after, resource.name.empty())) {
-        return invalid_request(*fault);
-      }
-      return check_min_insync_replicas(image, resource, before, after);
+      return validate_broker(config, image, resource, before, after);
     case ResourceType::group:
       if (resource.name.empty()) return invalid_request("Default group resources are not allowed.");
       if (auto fault = validate_group_configs(config, image, after)) return invalid_config(*fault);

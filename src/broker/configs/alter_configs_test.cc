@@ -170,6 +170,13 @@ TEST(IncrementalAlterConfigs, AnswersAsKafkaDoes) {
   }
 }
 
+TEST(IncrementalAlterConfigs, AnInvalidStoredValueBlocksNoOtherChange) {
+  Image image = cluster();
+  image.configs[{ResourceType::broker, "1"}] = {{"leader.replication.throttled.rate", "10MB"}, {"cordoned.log.dirs", "x"}};
+  EXPECT_EQ(incremental(image, kBroker, "1", {{"log.retention.ms", kSet, "5"}}), "0 - [log.retention.ms=5]");
+  EXPECT_EQ(incremental(image, kBroker, "1", {{"cordoned.log.dirs", kDelete, kNull}}), "0 - [-cordoned.log.dirs]");
+}
+
 TEST(IncrementalAlterConfigs, StartsFromWhatIsSet) {
   Image image = cluster();
   image.configs[{ResourceType::topic, "t1"}] = {{"cleanup.policy", " compact , delete "}, {"retention.ms", "5"}};

@@ -98,6 +98,7 @@ bool is_cluster_wide_per_listener(const BrokerKey& key) {
 
 std::optional<std::string> shown_value(const BrokerKey* key, const std::string& text) {
   if (is_sensitive(key)) return {};
+  if (key->scope == Scope::dynamic_only) return text;  // Kafka does not normalize these
   auto value = read_config_value(*key, text);
   return value ? value->text : text;
 }

@@ -18,7 +18,8 @@
 
 namespace cordwood::broker::configs {
 
-enum class Scope : std::uint8_t { read_only, per_broker, cluster_wide };
+// `dynamic_only` is like `cluster_wide`, but a value in server.properties has no effect.
+enum class Scope : std::uint8_t { read_only, per_broker, cluster_wide, dynamic_only };
 enum class Visibility : std::uint8_t { shown, hidden };
 // What Cordwood does with a broker, topic or group key that is set.
 enum class Effect : std::uint8_t {

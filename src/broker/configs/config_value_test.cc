@@ -89,7 +89,7 @@ TEST(ConfigTables, AreKafkas) {
     EXPECT_EQ(shown ? "shown" : "hidden", row[6]);
   }
   const auto own_keys = std::ranges::count_if(broker_keys(), [](const BrokerKey& key) {
-    return key.name.starts_with("cordwood.") || key.type == ConfigType::unknown;
+    return key.name.starts_with("cordwood.") || key.type == ConfigType::unknown || key.scope == Scope::dynamic_only;
   });
   EXPECT_EQ(sizes["broker"] + static_cast<std::size_t>(own_keys), broker_keys().size());
   EXPECT_EQ(sizes["topic"], topic_keys().size());

@@ -21,7 +21,7 @@ AppendOutcome to_append_outcome(const Partition::Appended& result) {
     case storage::AppendFault::storage_error:
       return {ErrorCode::NOT_COORDINATOR};
     case storage::AppendFault::record_list_too_large:
-      return {ErrorCode::UNKNOWN_SERVER_ERROR};
+      return {.error = ErrorCode::UNKNOWN_SERVER_ERROR, .exceeded_limit = "segment.bytes"};
     default:
       return {result.code};
   }
@@ -98,22 +98,23 @@ bool LocalShardLog::is_leader() const {
   return partition_->check_leader(epoch_.value) == ErrorCode::NONE;
 }
 
-ErrorCode LocalShardLog::check_append(ByteCount size) const {
-  if (!is_leader()) return ErrorCode::NOT_COORDINATOR;
+AppendOutcome LocalShardLog::check_append(ByteCount size) const {
+  if (!is_leader()) return {ErrorCode::NOT_COORDINATOR};
   const storage::LogConfig config = partition_->log()->config();
   // A coordinator writes like a producer with acks=all.
-  if (!partition_->has_enough_replicas(config.min_insync_replicas)) return ErrorCode::COORDINATOR_NOT_AVAILABLE;
-  return size > config.max_message_bytes ? ErrorCode::UNKNOWN_SERVER_ERROR : ErrorCode::NONE;
+  if (!partition_->has_enough_replicas(config.min_insync_replicas)) return {ErrorCode::COORDINATOR_NOT_AVAILABLE};
+  if (size <= config.max_message_bytes) return {};
+  return {.error = ErrorCode::UNKNOWN_SERVER_ERROR, .exceeded_limit = "max.message.bytes"};
 }
 
 AppendOutcome LocalShardLog::append(MutableBytesView batch, const AppendKind& kind) {
-  if (const ErrorCode error = check_append({std::ssize(batch)}); error != ErrorCode::NONE) return {error};
+  if (const AppendOutcome checked = check_append({std::ssize(batch)}); checked.error != ErrorCode::NONE) return checked;
   return to_append_outcome(partition_->append(batch, storage::AppendOrigin::coordinator, rules_of_append(kind),
                                               storage::DueFlush::by_caller, epoch_));
 }
 
 std::optional<AppendOutcome> LocalShardLog::try_append(MutableBytesView batch, const AppendKind& kind) {
-  if (const ErrorCode error = check_append({std::ssize(batch)}); error != ErrorCode::NONE) return AppendOutcome{error};
+  if (const AppendOutcome checked = check_append({std::ssize(batch)}); checked.error != ErrorCode::NONE) return checked;
   const storage::TransactionRules rules = rules_of_append(kind);
   const auto appended = partition_->try_append_all(std::span(&batch, 1), storage::AppendOrigin::coordinator,
                                                    std::span(&rules, 1), epoch_);

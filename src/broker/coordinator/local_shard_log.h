@@ -43,7 +43,7 @@ class LocalShardLog final : public ShardLog {
 
  private:
   bool is_leader() const;
-  protocol::ErrorCode check_append(ByteCount size) const;
+  AppendOutcome check_append(ByteCount size) const;
   Result<Offset> read_into(Replayable& target);
 
   Logger& logger_;

@@ -1,5 +1,7 @@
 #include "broker/coordinator/shard.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
 
@@ -11,6 +13,7 @@ namespace {
 
 // As in Kafka's coordinator runtime.
 constexpr DurationMs kTimerRetryBackoff{500};
+constexpr DurationMs kOversizedWriteLogInterval{10'000};
 
 }  // namespace
 
@@ -196,12 +199,25 @@ void Shard::append_without_waiting(AfterUnlock& after) {
     const std::optional<WriteQueue::NextAppend> next = writes_.next_append();
     if (!next) return;
     if (const std::optional<AppendOutcome> outcome = log_->try_append(next->batch, *next->kind)) {
-      if (writes_.appended(next->id, *outcome, after.events)) after.flushes.push_back(next->id);
+      note_appended(*next, *outcome, after);
     } else {
       appender_ = Job::requested;
       after.start_appender = true;
     }
   }
+}
+
+void Shard::note_appended(const WriteQueue::NextAppend& write, const AppendOutcome& outcome, AfterUnlock& after) {
+  // The client gets only UNKNOWN_SERVER_ERROR, and keeps trying.
+  if (outcome.exceeded_limit != nullptr && environment_.clock.monotonic() >= next_oversized_write_log_) {
+    next_oversized_write_log_ = environment_.clock.monotonic() + to_ns(kOversizedWriteLogInterval);
+    std::string line = fmt::format(
+        "{0}: cannot store the state of '{1}', because its batch of {2} bytes exceeds {3}. Raise {3} of this topic "
+        "with `cordwood configs`",
+        name(), write.first_key, write.batch.size(), outcome.exceeded_limit);
+    after.tasks.emplace_back([&logger = environment_.logger, line = std::move(line)] { logger.error("{}", line); });
+  }
+  if (writes_.appended(write.id, outcome, after.events)) after.flushes.push_back(write.id);
 }
 
 void Shard::complete_writes(AfterUnlock& after) {
@@ -256,7 +272,7 @@ void Shard::append_queued() {
     AfterUnlock after;
     {
       MutexLock lock(mu_);
-      if (writes_.appended(next->id, outcome, after.events)) after.flushes.push_back(next->id);
+      note_appended(*next, outcome, after);
       advance(after);
     }
     finish(after);

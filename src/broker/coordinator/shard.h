@@ -127,6 +127,8 @@ class Shard : public std::enable_shared_from_this<Shard> {
   // Takes the writes as far as they get without waiting, and runs the operations that follow from them.
   void advance(AfterUnlock& after) REQUIRES(mu_);
   void append_without_waiting(AfterUnlock& after) REQUIRES(mu_);
+  void note_appended(const WriteQueue::NextAppend& write, const AppendOutcome& outcome, AfterUnlock& after)
+      REQUIRES(mu_);
   void complete_writes(AfterUnlock& after) REQUIRES(mu_);
   bool run_follow_ups(AfterUnlock& after) REQUIRES(mu_);
   void finish(AfterUnlock& after) EXCLUDES(mu_);
@@ -161,6 +163,7 @@ class Shard : public std::enable_shared_from_this<Shard> {
   // Operations append only while this is `idle`, which keeps the batches in order.
   Job appender_ GUARDED_BY(mu_) = Job::idle;
   bool is_watching_ GUARDED_BY(mu_) = false;
+  MonotonicNs next_oversized_write_log_ GUARDED_BY(mu_) = MonotonicNs{0};
   ConditionVariable job_finished_;
 
   TimerTable timers_ GUARDED_BY(mu_);

@@ -29,8 +29,9 @@ using AppendKind = std::variant<std::monostate, TransactionalAppend, TxnMarker>;
 
 struct AppendOutcome {
   protocol::ErrorCode error = protocol::ErrorCode::NONE;  // as listed in operation.h
-  bool is_flush_due = false;  // flush.messages requires an fsync before the batch is acknowledged
-  Offset end_offset{0};       // the batch is committed once the high watermark has reached this
+  bool is_flush_due = false;             // flush.messages requires an fsync before the batch is acknowledged
+  Offset end_offset{0};                  // the batch is committed once the high watermark has reached this
+  const char* exceeded_limit = nullptr;  // the topic setting for which the batch is too large, if that is the error
 };
 
 class ShardLog {

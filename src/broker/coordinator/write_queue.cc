@@ -51,7 +51,8 @@ std::optional<WriteQueue::NextAppend> WriteQueue::next_append() {
   while (next_append_id_ < end_id() && entry(next_append_id_).stage != Stage::queued) ++next_append_id_;
   if (next_append_id_ == end_id()) return std::nullopt;
   Write& write = entry(next_append_id_).write;
-  return NextAppend{next_append_id_, write.batch, &write.kind};
+  const std::vector<std::string>& keys = write.journal.keys_;
+  return NextAppend{next_append_id_, write.batch, &write.kind, keys.empty() ? std::string_view() : keys.front()};
 }
 
 bool WriteQueue::appended(Id id, const AppendOutcome& outcome, WriteEvents& events) {

@@ -74,9 +74,10 @@ class WriteQueue {
 
   struct NextAppend {
     Id id = 0;
-    // Both are valid until appended(id), and usable without the shard's lock.
+    // These are valid until appended(id), and usable without the shard's lock.
     MutableBytesView batch;
     const AppendKind* kind = nullptr;
+    std::string_view first_key = {};  // empty if the write changes no key
   };
   // Returns the oldest write that is not in the log yet. It returns the same one until appended() is called.
   std::optional<NextAppend> next_append();

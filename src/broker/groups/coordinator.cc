@@ -11,6 +11,7 @@
 
 #include "broker/common/service_environment.h"
 #include "broker/coordinator/runtime.h"
+#include "broker/coordinator/topic_compression.h"
 #include "broker/groups/classic/responses.h"
 #include "broker/groups/consumer/regex_resolver.h"
 #include "broker/groups/descriptions.h"
@@ -35,7 +36,9 @@ std::shared_ptr<GroupRuntime> make_group_runtime(const ServiceEnvironment& env, 
   coordinator::RuntimeOptions options{
       .topic = kOffsetsTopic,
       .contents = "groups",
-      .shard = {.write_timeout = env.config.offsets_commit_timeout_ms, .base_sequence = 0}};
+      .shard = {.write_timeout = env.config.offsets_commit_timeout_ms,
+                .compression = coordinator::topic_compression(env, "offsets.topic.compression.codec"),
+                .base_sequence = 0}};
   return std::make_shared<GroupRuntime>(env, partitions, flusher, std::move(options),
                                         [environment = std::move(environment)](PartitionId, LeaderEpoch) {
                                           return std::make_unique<GroupShard>(environment);

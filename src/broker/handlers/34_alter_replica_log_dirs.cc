@@ -2,6 +2,7 @@
 //
 // Each partition is to lie in the log directory that it is named under. The answer says that the move has begun; how far it
 // is DescribeLogDirs tells (is_future_key). To name the directory where the partition lies gives an earlier move up.
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -38,6 +39,9 @@ ErrorCode move(Broker& broker, const std::string& path, const TopicPartition& na
   while (index < directories.size() && !names(broker, path, directories[index].path)) ++index;
   if (index == directories.size()) return ErrorCode::LOG_DIR_NOT_FOUND;
   if (directories[index].offline) return ErrorCode::KAFKA_STORAGE_ERROR;
+  if (std::ranges::count(broker.logs().cordoned_directories(), directories[index].id) > 0) {
+    return ErrorCode::INVALID_REPLICA_ASSIGNMENT;
+  }
   const Located located = broker.locator().locate(name.topic, name.partition);
   if (!located.partition) {
     // Another broker has it.

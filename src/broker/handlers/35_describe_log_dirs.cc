@@ -14,6 +14,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/metadata/features.h"
 #include "broker/request_meter.h"
 #include "protocol/messages/describe_log_dirs.h"
 
@@ -80,8 +81,8 @@ void add_copies(const std::vector<storage::LogMover::Status>& moves, std::size_t
 
 void describe(Broker& broker, const DescribeLogDirsRequest& request, DescribeLogDirsResponse& response) {
   Wanted only = wanted(request);
-  auto image = broker.image();
-  auto us = image->brokers.find(broker.config().node_id);
+  const bool shows_cordons = broker.image()->metadata_version() >= metadata::kCordonedDirectoriesFrom;
+  const std::vector<Uuid> cordoned = broker.logs().cordoned_directories();
   const std::vector<storage::LogMover::Status> moves = broker.log_mover().moves();
   const std::vector<storage::LogDirectory> directories = broker.logs().directories();
   for (std::size_t index = 0; index < directories.size(); ++index) {
@@ -96,10 +97,7 @@ void describe(Broker& broker, const DescribeLogDirsRequest& request, DescribeLog
       result.total_bytes = space->total.value;
       result.usable_bytes = space->available.value;
     }
-    if (us != image->brokers.end() && us->second.cordoned_log_dirs) {
-      const auto& cordoned = *us->second.cordoned_log_dirs;
-      result.is_cordoned = std::find(cordoned.begin(), cordoned.end(), directory.id) != cordoned.end();
-    }
+    result.is_cordoned = shows_cordons && std::ranges::count(cordoned, directory.id) > 0;
     add_partitions(broker, directory.id, only, result);
     add_copies(moves, index, only, result);
   }

@@ -10,6 +10,7 @@
 #include "broker/configs/cleaner_options.h"
 #include "broker/configs/cluster_settings.h"
 #include "broker/configs/listeners.h"
+#include "broker/configs/log/cordoned_dirs.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/directory_claim.h"
 #include "broker/dynamic_settings.h"
@@ -77,6 +78,7 @@ void Role::apply_dynamic_settings(const metadata::Image& before, const metadata:
   const DurationMs expiration = producer_id_expiration(config, after);
   if (expiration != producer_id_expiration(config, before)) broker_.logs().set_producer_expiration(expiration);
   broker_.log_mover().set_max_rate(log_move_rate(config, after));
+  broker_.logs().set_cordoned_directories(configs::cordoned_log_dirs(config, after));
 }
 
 void Role::apply_to_partitions(const metadata::ImageChange& change) const {

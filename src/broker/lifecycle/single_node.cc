@@ -9,6 +9,7 @@
 #include "broker/configs/cluster_settings.h"
 #include "broker/groups/coordinator.h"
 #include "broker/metadata/controller/sole_voter.h"
+#include "broker/metadata/cordon_change.h"
 #include "broker/metadata/log/start_reserve.h"
 #include "broker/role/single_node_role.h"
 #include "broker/security/security.h"
@@ -67,7 +68,22 @@ void SingleNode::apply(const metadata::ImageChange& change) {
   broker().security().apply(change);
   apply_dynamic_settings(change.before, *change.after);
   if (partitions_follow_) apply_to_partitions(change);
-  if (coordinators_follow_) apply_to_coordinators(change);
+  if (!coordinators_follow_) return;
+  apply_to_coordinators(change);
+  record_cordoned_directories(*change.after);
+}
+
+// Does what a member's heartbeat does. The change is queued before the client that altered the setting gets a response.
+void SingleNode::record_cordoned_directories(const metadata::Image& published) {
+  const auto decide = [this](const metadata::Image& image) {
+    metadata::Controller::Decision decision;
+    if (auto change =
+            metadata::cordon_change(image, broker().config().node_id, broker().logs().cordoned_directories())) {
+      decision.records.push_back(metadata::record_for(image.metadata_version(), *std::move(change)));
+    }
+    return decision;
+  };
+  if (!decide(published).records.empty()) controller_->submit(decide);
 }
 
 Result<void> SingleNode::load_logs(Broker::StartOptions options) {
@@ -104,6 +120,7 @@ Result<void> SingleNode::lead() {
   TRY(controller_->unfence());
   TRY(start_coordinators());
   coordinators_follow_ = true;
+  record_cordoned_directories(*controller_->image());
   // Catches up with a log of a coordinator that finished loading while the coordinators started.
   controller_->run_between_changes([this](const metadata::Image& image) {
     broker().groups().partition_loaded(image);

@@ -9,6 +9,7 @@
 #include "broker/configs/broker_configs.h"
 #include "broker/coordinator/remote/broker_channel.h"
 #include "broker/coordinator/runtime.h"
+#include "broker/coordinator/topic_compression.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/role/topic_creator.h"
 #include "broker/share_state/remote_coordinators.h"
@@ -39,10 +40,7 @@ std::unique_ptr<StateRuntime> make_state_runtime(const ServiceEnvironment& env, 
   options.contents = "share partitions";
   options.shard.write_timeout = DurationMs{setting("write.timeout.ms")};
   options.shard.base_sequence = 0;  // as Kafka 4.4.0 writes it
-  const std::int32_t codec = setting("state.topic.compression.codec");
-  if (codec >= 0 && codec <= static_cast<std::int32_t>(record::Codec::zstd)) {
-    options.shard.compression.codec = static_cast<record::Codec>(codec);
-  }
+  options.shard.compression = coordinator::topic_compression(env, "share.coordinator.state.topic.compression.codec");
   const auto prune = [&env, &partitions, &failures](PartitionId partition, LeaderEpoch epoch, Offset offset) {
     prune_state_log(env, partitions, failures, partition, epoch, offset);
   };

@@ -21,15 +21,15 @@ LoopConnector::~LoopConnector() {
 }
 
 void LoopConnector::start(Resolver& resolver, protocol::NodeAddress address,
-                          std::shared_ptr<const security::TlsContext> tls) {
+                          std::shared_ptr<const security::TlsContext> tls, std::optional<ByteCount> receive_buffer) {
   // As in Java, an empty host is this machine.
   if (address.host.empty()) address.host = "localhost";
   std::optional<ClientTls> client_tls;
   if (tls) client_tls = ClientTls{std::move(tls), address.host};
-  resolver.resolve(address, [this, alive = std::weak_ptr(alive_), client_tls](const auto& found) {
+  resolver.resolve(address, [this, alive = std::weak_ptr(alive_), client_tls, receive_buffer](const auto& found) {
     if (alive.expired()) return;
     if (!found) return finish(found.error());
-    connector_.emplace(*found, client_tls);
+    connector_.emplace(*found, client_tls, receive_buffer);
     proceed();
   });
 }

@@ -31,7 +31,8 @@ class LoopConnector final : private EventLoop::Handler {
   LoopConnector& operator=(const LoopConnector&) = delete;
 
   // Call it once. `done` may run before it returns. The connection is plaintext if `tls` is null.
-  void start(Resolver& resolver, protocol::NodeAddress address, std::shared_ptr<const security::TlsContext> tls);
+  void start(Resolver& resolver, protocol::NodeAddress address, std::shared_ptr<const security::TlsContext> tls,
+             std::optional<ByteCount> receive_buffer);
   // The current step, worded to follow "cannot".
   std::string_view activity() const;
 

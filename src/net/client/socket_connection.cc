@@ -45,7 +45,8 @@ void SocketConnection::start_connect() {
   if (security.sasl) login_.emplace(std::move(security.sasl), client_id_, context_.clock, security::MayBlock::no);
   connector_ = std::make_unique<LoopConnector>(context_.loop, context_.clock, outstanding_.front().deadline,
                                                [this](auto connected) { start_session(std::move(connected)); });
-  connector_->start(context_.resolver, address_, std::move(security.tls));
+  connector_->start(context_.resolver, address_, std::move(security.tls),
+                    address_.role == protocol::NodeRole::broker ? context_.broker_receive_buffer : std::nullopt);
 }
 
 void SocketConnection::start_session(Result<std::unique_ptr<Transport>> connected) {

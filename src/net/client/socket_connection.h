@@ -36,6 +36,7 @@ class SocketConnection final : public protocol::ClientConnection, private EventL
     Logger& logger;
     // Asked for each attempt to connect. Without it, connections are plaintext.
     std::function<security::ClientSecurity(protocol::NodeRole)> security = nullptr;
+    std::optional<ByteCount> broker_receive_buffer = std::nullopt;  // SO_RCVBUF, if the node is a broker
   };
   // The limit for responses other than Fetch, which is limited only by its 32-bit size field: it carries at least one
   // batch, however large that is.

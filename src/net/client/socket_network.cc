@@ -24,10 +24,10 @@ class SocketLoop final : public protocol::ClientLoop {
   using SecurityOf = std::function<security::ClientSecurity(protocol::NodeRole)>;
 
   SocketLoop(std::unique_ptr<EventLoop> events, const Clock& clock, Logger& logger, SecurityOf security,
-             std::string_view name)
+             std::optional<ByteCount> broker_receive_buffer, std::string_view name)
       : events_(std::move(events)),
         resolver_(*events_),
-        context_{*events_, resolver_, clock, logger, std::move(security)},
+        context_{*events_, resolver_, clock, logger, std::move(security), broker_receive_buffer},
         thread_([this] { events_->run(); }) {
     ::pthread_setname_np(thread_.native_handle(), std::string(name.substr(0, kMaxThreadNameLength)).c_str());
   }
@@ -67,7 +67,8 @@ Result<std::unique_ptr<protocol::ClientLoop>> SocketNetwork::start_loop(std::str
   std::unique_ptr<EventLoop> events = TRY(EventLoop::open(clock_));
   try {
     return std::make_unique<SocketLoop>(
-        std::move(events), clock_, logger_, [this](protocol::NodeRole role) { return security_of(role); }, name);
+        std::move(events), clock_, logger_, [this](protocol::NodeRole role) { return security_of(role); },
+        broker_receive_buffer_, name);
   } catch (const std::system_error& error) {
     return Error{Errc::io, fmt::format("cannot start the thread {}: {}", name, error.what())};
   }

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "base/clock.h"
@@ -29,12 +30,15 @@ class SocketNetwork final : public protocol::Network {
   void set_security(protocol::NodeRole role, security::ClientSecurity security);
   // Replaces only the TLS context, after certificates have been reloaded.
   void set_tls(protocol::NodeRole role, std::shared_ptr<const security::TlsContext> tls);
+  // Sets SO_RCVBUF of connections to brokers. Call it before start_loop().
+  void set_broker_receive_buffer(std::optional<ByteCount> size) { broker_receive_buffer_ = size; }
 
  private:
   security::ClientSecurity security_of(protocol::NodeRole role) const;
 
   const Clock& clock_;
   Logger& logger_;
+  std::optional<ByteCount> broker_receive_buffer_;
   mutable Mutex mu_;
   std::map<protocol::NodeRole, security::ClientSecurity> security_ GUARDED_BY(mu_);
 };

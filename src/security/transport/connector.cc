@@ -10,6 +10,7 @@
 #include <tuple>
 
 #include "base/check.h"
+#include "security/transport/socket_buffers.h"
 #include "security/transport/tls_transport.h"
 
 namespace cordwood::net {
@@ -20,13 +21,15 @@ void enable_socket_option(int fd, int level, int name) {
   std::ignore = ::setsockopt(fd, level, name, &on, sizeof on);
 }
 
-Result<std::unique_ptr<Transport>> start_connecting(const SocketAddress& address) {
+Result<std::unique_ptr<Transport>> start_connecting(const SocketAddress& address,
+                                                    std::optional<ByteCount> receive_buffer) {
   UniqueFd socket(::socket(address.family(), SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!socket.valid()) return system_error("cannot create a socket", errno);
   enable_socket_option(socket.get(), IPPROTO_TCP, TCP_NODELAY);
   enable_socket_option(socket.get(), SOL_SOCKET, SO_KEEPALIVE);
   // Otherwise this socket's ephemeral port would keep a restarted local node from listening on it.
   enable_socket_option(socket.get(), SOL_SOCKET, SO_REUSEADDR);
+  set_socket_buffer(socket.get(), SocketBuffer::receive, receive_buffer);
   if (::connect(socket.get(), address.raw(), address.length) != 0 && errno != EINPROGRESS && errno != EINTR) {
     return system_error("cannot connect", errno);
   }
@@ -58,8 +61,9 @@ Error server_hung_up() {
 
 }  // namespace
 
-Connector::Connector(const std::vector<SocketAddress>& addresses, std::optional<ClientTls> tls)
-    : untried_(addresses.begin(), addresses.end()), tls_(std::move(tls)) {
+Connector::Connector(const std::vector<SocketAddress>& addresses, std::optional<ClientTls> tls,
+                     std::optional<ByteCount> receive_buffer)
+    : untried_(addresses.begin(), addresses.end()), tls_(std::move(tls)), receive_buffer_(receive_buffer) {
   CHECK(!untried_.empty(), "there is no address to connect to");
 }
 
@@ -82,7 +86,7 @@ Result<bool> Connector::connect_socket() {
       drop_address(system_error("cannot connect", status));
     }
     if (untried_.empty()) return *first_error_;
-    Result<std::unique_ptr<Transport>> started = start_connecting(untried_.front());
+    Result<std::unique_ptr<Transport>> started = start_connecting(untried_.front(), receive_buffer_);
     untried_.pop_front();
     if (started) {
       transport_ = *std::move(started);

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/types.h"
 #include "security/tls/tls_context.h"
 #include "security/transport/address.h"
 #include "security/transport/tls_engine.h"
@@ -37,8 +38,9 @@ class Connector {
  public:
   enum class Next : std::uint8_t { wait_readable, wait_writable, done };
 
-  // `addresses` must not be empty.
-  Connector(const std::vector<SocketAddress>& addresses, std::optional<ClientTls> tls);
+  // `addresses` must not be empty. Without a `receive_buffer`, the kernel tunes its size.
+  Connector(const std::vector<SocketAddress>& addresses, std::optional<ClientTls> tls,
+            std::optional<ByteCount> receive_buffer = std::nullopt);
   // Only runs the handshake, on a connected socket such as a proxy's tunnel.
   Connector(std::unique_ptr<Transport> socket, ClientTls tls);
 
@@ -65,6 +67,7 @@ class Connector {
 
   std::deque<SocketAddress> untried_;
   std::optional<ClientTls> tls_;
+  std::optional<ByteCount> receive_buffer_;
   std::optional<Error> first_error_;
   bool is_connected_ = false;
   std::unique_ptr<Transport> transport_;

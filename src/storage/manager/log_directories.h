@@ -52,6 +52,8 @@ class LogDirectories {
   const io::Path& path(std::size_t directory) const { return slots_[directory].path; }
   Uuid id(std::size_t directory) const { return describe()[directory].id; }
   bool is_offline(std::size_t directory) const { return slots_[directory].is_offline.load(); }
+  bool is_cordoned(std::size_t directory) const { return slots_[directory].is_cordoned.load(); }
+  void set_cordoned(std::size_t directory, bool is_cordoned) { slots_[directory].is_cordoned = is_cordoned; }
   // Returns the index of `path`, which is either a log directory or a partition directory inside one.
   std::optional<std::size_t> index_of(const io::Path& path) const;
   // Returns a snapshot that never changes and lives as long as this object.
@@ -91,6 +93,7 @@ class LogDirectories {
     io::Path path;
     std::unique_ptr<io::FileLock> lock;
     std::atomic<bool> is_offline{false};
+    std::atomic<bool> is_cordoned{false};
   };
 
   LogDirectories(LogEnvironment environment, std::size_t count) : env_(std::move(environment)), slots_(count) {}

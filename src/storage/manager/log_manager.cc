@@ -274,6 +274,21 @@ Result<void> LogManager::save_log_start(const PartitionLog& log) {
   return impl_->checkpoints.save_log_start(log);
 }
 
+void LogManager::set_cordoned_directories(const std::vector<io::Path>& paths) {
+  const std::vector<io::Path>& all = impl_->options.log_dirs;
+  for (std::size_t i = 0; i < all.size(); ++i)
+    impl_->directories->set_cordoned(i, std::ranges::count(paths, all[i]) > 0);
+}
+
+std::vector<Uuid> LogManager::cordoned_directories() const {
+  const LogDirectories& all = *impl_->directories;
+  std::vector<Uuid> ids;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    if (all.is_cordoned(i) && !all.id(i).is_zero()) ids.push_back(all.id(i));
+  }
+  return ids;
+}
+
 void LogManager::set_producer_expiration(DurationMs expiration) {
   impl_->producers.set_expiration(expiration);
 }

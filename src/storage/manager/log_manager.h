@@ -152,6 +152,12 @@ class LogManager {
   // Changes producer.id.expiration.ms for all logs, open or not. May be called before load().
   void set_producer_expiration(DurationMs expiration);
 
+  // Cordons exactly these entries of log.dirs. A new log goes into a cordoned directory only if get_or_create() names
+  // it, or if no other directory can take the log. May be called before load().
+  void set_cordoned_directories(const std::vector<io::Path>& paths);
+  // Their ids, in the order of log.dirs. A directory that could not be read at the start has none.
+  std::vector<Uuid> cordoned_directories() const;
+
   // --- moves between log directories (log_mover.h has their pace) ---
   // The log goes on in the directory with the index `to`, of which `copy` has nearly all; its checkpoints and the
   // cleaner's go along, the old directory becomes a -delete one. Errors: limit when the copy must catch up first;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 
 #include "io/open_file_errors.h"
 #include "storage/directory_files.h"
@@ -113,16 +114,15 @@ Result<std::shared_ptr<PartitionLog>> LogProvisioner::open_new_log(const NewLog&
 
 std::vector<std::size_t> LogProvisioner::rank_directories(std::optional<Uuid> preferred) const {
   const std::vector<LogDirectory>& all = deps_.directories.describe();
-  std::vector<std::size_t> log_counts(all.size());
+  std::vector<std::tuple<bool, bool, std::size_t>> ranks;
   std::vector<std::size_t> online;
   for (std::size_t i = 0; i < all.size(); ++i) {
-    log_counts[i] = deps_.pending.count_in(i) + deps_.registry.count_in(i);
+    const bool is_preferred = preferred && !preferred->is_zero() && all[i].id == *preferred;
+    ranks.emplace_back(!is_preferred, deps_.directories.is_cordoned(i),
+                       deps_.pending.count_in(i) + deps_.registry.count_in(i));
     if (!deps_.directories.is_offline(i)) online.push_back(i);
   }
-  std::ranges::stable_sort(online, {}, [&](std::size_t i) {
-    const bool is_preferred = preferred && !preferred->is_zero() && all[i].id == *preferred;
-    return std::pair(!is_preferred, log_counts[i]);
-  });
+  std::ranges::stable_sort(online, {}, [&](std::size_t i) { return ranks[i]; });
   return online;
 }
 

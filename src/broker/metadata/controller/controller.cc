@@ -545,7 +545,11 @@ const std::string& Controller::metadata_dir() const { return impl_->identity.met
 std::int64_t Controller::broker_epoch() const { return impl_->epoch_of(*impl_->image()); }
 std::shared_ptr<const storage::PartitionLog> Controller::metadata_log() const { return impl_->log->log(); }
 
-std::vector<Uuid> Controller::online_directories() const { return impl_->online_directories(); }
+std::vector<Uuid> Controller::online_directories() const {
+  std::vector<Uuid> open = impl_->online_directories();
+  for (const Uuid cordoned : impl_->logs.cordoned_directories()) std::erase(open, cordoned);
+  return open.empty() ? impl_->online_directories() : open;
+}
 
 void Controller::add_listener(Listener listener) {
   add_change_listener([listener = std::move(listener)](const ImageChange& change) { listener(change.before, change.after); });

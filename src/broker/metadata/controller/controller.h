@@ -79,7 +79,7 @@ class Controller final : public MetadataSource {
   // __cluster_metadata-0, to be looked at by any thread. Its directory is the partition's.
   std::shared_ptr<const storage::PartitionLog> metadata_log() const override;
 
-  // Directories that can take new partitions, in the order of log.dirs.
+  // Directories that can take new partitions, in the order of log.dirs. Cordoned ones count only if no other is online.
   std::vector<Uuid> online_directories() const;
 
   // Listeners are called with each committed change, before its done().

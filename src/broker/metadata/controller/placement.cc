@@ -20,6 +20,11 @@ Refusal cannot_replicate(std::int32_t replication_factor, std::string_view reaso
           fmt::format("Unable to replicate the partition {} time(s): {}", replication_factor, reason)};
 }
 
+Refusal no_usable_broker(std::int32_t replication_factor) {
+  return cannot_replicate(replication_factor,
+                          "All brokers are currently fenced, or have all their log directories cordoned.");
+}
+
 Refusal too_few_brokers(std::int32_t replication_factor, std::size_t brokers) {
   return cannot_replicate(replication_factor,
                           fmt::format("The target replication factor of {} cannot be reached because only {} broker(s) are "
@@ -49,6 +54,9 @@ Uuid Placement::next_directory() {
 }
 
 std::optional<Refusal> Placement::choose(std::int32_t replication_factor, std::vector<NodeId>& replicas) const {
+  if (const auto own = image_.brokers.find(us_); own != image_.brokers.end() && is_fully_cordoned(own->second)) {
+    return no_usable_broker(replication_factor);
+  }
   auto registered = static_cast<std::int32_t>(image_.brokers.size());
   if (replication_factor > registered) return too_few_brokers(replication_factor, image_.brokers.size());
   replicas = {us_};
@@ -68,10 +76,7 @@ std::optional<Refusal> Placement::choose(std::int32_t replication_factor, std::i
     return std::nullopt;
   }
   StripedPlacement stripes(image_, *striping_);
-  if (stripes.unfenced_brokers() == 0) {
-    return cannot_replicate(replication_factor,
-                            "All brokers are currently fenced, or have all their log directories cordoned.");
-  }
+  if (stripes.unfenced_brokers() == 0) return no_usable_broker(replication_factor);
   const auto factor = static_cast<std::size_t>(replication_factor);
   if (factor > stripes.brokers()) return too_few_brokers(replication_factor, stripes.brokers());
   lists.clear();
@@ -91,7 +96,7 @@ std::optional<Refusal> Placement::check_manual(const std::vector<std::int32_t>& 
     if (!image_.brokers.contains(NodeId{sorted[i]})) {
       return refuse(fmt::format("broker {}, but no such broker is registered.", sorted[i]));
     }
-    if (striping_ != nullptr && is_fully_cordoned(image_.brokers.at(NodeId{sorted[i]}))) {
+    if (is_fully_cordoned(image_.brokers.at(NodeId{sorted[i]}))) {
       return refuse(fmt::format("broker {}, but all its log directories are cordoned.", sorted[i]));
     }
     if (i > 0 && sorted[i] == sorted[i - 1]) return refuse(fmt::format("the broker {} more than once.", sorted[i]));

@@ -5,6 +5,8 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/configs/broker_configs.h"
+
 namespace cordwood::broker {
 namespace {
 
@@ -31,7 +33,9 @@ std::optional<std::int64_t> throttled_rate(const metadata::Image& image, NodeId 
     const metadata::ConfigValues& values = image.config({metadata::ResourceType::broker, name});
     const auto found = values.find(key);
     if (found == values.end()) continue;
-    if (const auto rate = parse_quota_number<std::int64_t>(found->second)) return rate;
+    if (const auto rate = configs::read_config_value(*configs::find_broker_key(key), found->second)) {
+      return rate->integer;
+    }
   }
   return std::nullopt;
 }

@@ -37,6 +37,7 @@ std::vector<ResourceOutcome> decide_for_each_node(const Config& config, const Im
   }
   std::vector<ResourceOutcome> outcomes(resources.size());
   Config of_node = config;
+  of_node.log_dirs.clear();  // Each broker checks the paths in its settings before it forwards them.
   for (const auto& [node, positions] : positions_by_node) {
     std::vector<ResourceChange> group;
     for (std::size_t position : positions) group.push_back(resources[position]);

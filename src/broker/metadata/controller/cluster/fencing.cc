@@ -9,6 +9,7 @@
 #include "broker/metadata/controller/cluster/partition_change.h"
 #include "broker/metadata/controller/cluster/registration.h"
 #include "broker/metadata/controller/node_lists.h"
+#include "broker/metadata/cordon_change.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/wire_values.h"
 
@@ -81,12 +82,10 @@ void take_directories_offline(Draft& draft, const BrokerRegistration& broker, co
 
 void update_cordoned_directories(Draft& draft, const BrokerRegistration& broker,
                                  const BrokerHeartbeatRequest& request) {
-  if (draft.brokers_and_features().metadata_version() < kCordonedDirectoriesFrom || !request.cordoned_log_dirs) return;
-  if (broker.cordoned_log_dirs && std::ranges::is_permutation(*broker.cordoned_log_dirs, *request.cordoned_log_dirs)) {
-    return;
+  if (!request.cordoned_log_dirs) return;
+  if (auto change = cordon_change(draft.brokers_and_features(), broker.id, *request.cordoned_log_dirs)) {
+    draft.add(*std::move(change));
   }
-  draft.add(BrokerRegistrationChangeRecord{
-      .broker_id = broker.id.value, .broker_epoch = broker.epoch, .cordoned_log_dirs = request.cordoned_log_dirs});
 }
 
 }  // namespace
