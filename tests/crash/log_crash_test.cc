@@ -2,6 +2,7 @@
 // is cut off at many instants, recovered, and compared with what had been promised.
 #include <algorithm>
 
+#include "../seeds.h"
 #include "storage/directory_files.h"
 #include "storage/manager/log_manager.h"
 #include "storage/log_testing.h"
@@ -60,8 +61,8 @@ OpenOptions unclean(const OpenOptions& options, Offset recovery_point) {
 }
 
 TEST(LogCrash, KeepsEverythingFlushed) {
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
-    SCOPED_TRACE(testing::Message() << "seed " << seed);
+  for (Seeds seeds("log.power_cuts", 1, 60); seeds.next();) {
+    const std::uint64_t seed = seeds.current();
     World world;
     SeededRandom random(seed);
     OpenOptions options = small_segments();
@@ -102,8 +103,8 @@ TEST(LogCrash, KeepsEverythingFlushed) {
 }
 
 TEST(LogCrash, RecoveryMayItselfBeCutOff) {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-    SCOPED_TRACE(testing::Message() << "seed " << seed);
+  for (Seeds seeds("log.interrupted_recovery", 1, 20); seeds.next();) {
+    const std::uint64_t seed = seeds.current();
     World world;
     world.fs->create_directories("/data").value();
     world.memory->sync_everything();
@@ -201,8 +202,8 @@ TEST(LogCrash, TruncationLosesNothingBelowItsTarget) {
 
 // The whole storage of a broker, through its checkpoint files: a power cut at any instant, a restart, and so on.
 TEST(LogCrash, ABrokersDirectoryComesBack) {
-  for (std::uint64_t seed = 1; seed <= 25; ++seed) {
-    SCOPED_TRACE(testing::Message() << "seed " << seed);
+  for (Seeds seeds("log.directory", 1, 25); seeds.next();) {
+    const std::uint64_t seed = seeds.current();
     SeededRandom random(seed);
     World world;
     world.fs->create_directories("/d").value();

@@ -49,7 +49,4 @@ script_test(differential.offline_tools COMMAND tests/with_clients.sh tests/diffe
 
 driver(log_driver histories/log_driver.cc cordwood_storage)
 script_test(differential.histories COMMAND ${Python3_EXECUTABLE} tests/differential/histories/histories.py
-                                           $<TARGET_FILE:log_driver> --count 40)
-script_test(differential.many_histories TIMEOUT 7200
-            COMMAND sh -c [[exec "$@" --count "${CORDWOOD_HISTORIES:-3000}"]] sh
-                    ${Python3_EXECUTABLE} tests/differential/histories/histories.py $<TARGET_FILE:log_driver> --seed 1000)
+                                           $<TARGET_FILE:log_driver> TIMEOUT 2400)

@@ -197,7 +197,7 @@ def main():
         for topic, count in sorted(run.by_topic.items()):
             print(f"{topic}: {count} command lines")
         print(f"{run.done} command lines, {run.differences} differences")
-        if os.environ.get("CORDWOOD_SEED") is None and run.done < 800:
+        if os.environ.get("CORDWOOD_DAMAGES") is None and run.done < 800:
             sys.exit("too few cases to mean anything")
         sys.exit(1 if run.differences else 0)
 

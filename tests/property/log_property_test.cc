@@ -2,6 +2,7 @@
 // must give what a plain list of batches gives. Seeded; a failure prints its seed.
 #include <algorithm>
 
+#include "../seeds.h"
 #include "storage/log_testing.h"
 
 namespace cordwood::storage {
@@ -170,12 +171,14 @@ class LogAgainstModel {
     options_.log_start_checkpoint = log_->log_start_offset();
     options_.recovery_point_checkpoint = log_->recovery_point_to_checkpoint();
     options_.high_watermark_checkpoint = log_->high_watermark();
+    // Taken before the restart, which replaces all segments if they end below the log start.
+    const Offset active_base = log_->segments().back().base_offset;
     log_.reset();
     log_ = open_log(world_, options_);
     // A log end that a truncation or a gap left behind the last batch is not written down anywhere.
     if (!model_.batches.empty() || model_.start < model_.end) {
-      const Offset behind_last = model_.batches.empty() ? log_->segments().back().base_offset : next(model_.batches.back().last());
-      model_.end = std::max(behind_last, log_->segments().back().base_offset);
+      const Offset behind_last = model_.batches.empty() ? active_base : next(model_.batches.back().last());
+      model_.end = std::max(behind_last, active_base);
     }
     if (model_.end < model_.start) model_.truncate_fully(model_.start);
     log_->set_high_watermark(log_->log_end_offset());
@@ -249,8 +252,8 @@ class LogAgainstModel {
 };
 
 TEST(LogProperty, AgreesWithTheModel) {
-  for (std::uint64_t seed = 1; seed <= 60; ++seed) {
-    SCOPED_TRACE(testing::Message() << "seed " << seed);
+  for (Seeds seeds("log.model", 1, 60); seeds.next();) {
+    const std::uint64_t seed = seeds.current();
     LogAgainstModel run(seed);
     for (int step = 0; step < 120; ++step) {
       SCOPED_TRACE(testing::Message() << "step " << step);

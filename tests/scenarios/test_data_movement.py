@@ -11,18 +11,18 @@ After every step:
 A TieredHistory adds tiered topics, whose older records are only in a remote store.
 
 A stopped directory is checked by starting a copy, so the next tool still meets it as the last one left it.
-Repeat a run with CORDWOOD_SEED=N ./dev scenario -k test_any_sequence.
 """
 
 import copy
+import functools
 import itertools
-import os
 import random
 import shutil
 import subprocess
 
 import harness
 import pytest
+import seeds
 import tiered
 import wire
 from data_model import Cleanup, Model, Outcome, Partition, Topic
@@ -478,21 +478,30 @@ def shuffled_forever(generator, operations):
         yield from generator.sample(operations, len(operations))
 
 
-def seeds():
-    if "CORDWOOD_SEED" in os.environ:
-        return [int(os.environ["CORDWOOD_SEED"])]
-    return [1, *(pytest.param(seed, marks=pytest.mark.long) for seed in range(2, 31))]
+@pytest.fixture
+def run_histories(tmp_path, start_broker):
+    def run(name, kind, operations, fixed_seeds, rounds):
+        for seed in seeds.for_scenario(name, fixed_seeds):
+            folder = tmp_path / str(seed)
+            folder.mkdir()
+            history = kind(seed, folder, functools.partial(harness.cordwood, cwd=folder), start_broker)
+            history.run(rounds, shuffled_forever(history.random, operations))
+            shutil.rmtree(folder)
+
+    return run
 
 
-@pytest.mark.parametrize("seed", seeds())
-def test_any_sequence_of_operations_loses_nothing(seed, tmp_path, cordwood, start_broker):
-    print(f"CORDWOOD_SEED={seed}")
-    history = History(seed, tmp_path, cordwood, start_broker)
-    history.run(rounds=6 if seed <= 2 else 12, operations=shuffled_forever(history.random, OPERATIONS))
+# The budget for new seeds has no upper bound, so a long case leaves the timeout to ctest.
+LONG = {"id": "long", "marks": [pytest.mark.long, pytest.mark.timeout(0)]}
 
 
-@pytest.mark.parametrize("seed", seeds())
-def test_any_sequence_of_operations_on_tiered_topics_loses_nothing(seed, tmp_path, cordwood, start_broker):
-    print(f"CORDWOOD_SEED={seed}")
-    history = TieredHistory(seed, tmp_path, cordwood, start_broker)
-    history.run(rounds=6, operations=shuffled_forever(history.random, TIERED_OPERATIONS))
+@pytest.mark.parametrize(
+    ("fixed_seeds", "rounds"), [pytest.param([1], 6, id="short"), pytest.param([2, 3], 12, **LONG)]
+)
+def test_any_sequence_of_operations_loses_nothing(fixed_seeds, rounds, run_histories):
+    run_histories("data_movement.local", History, OPERATIONS, fixed_seeds, rounds)
+
+
+@pytest.mark.parametrize("fixed_seeds", [pytest.param([1], id="short"), pytest.param([2, 3], **LONG)])
+def test_any_sequence_of_operations_on_tiered_topics_loses_nothing(fixed_seeds, run_histories):
+    run_histories("data_movement.tiered", TieredHistory, TIERED_OPERATIONS, fixed_seeds, rounds=6)

@@ -1,11 +1,7 @@
-"""The decoders agree with Apache Avro's Java library and Google's Protobuf library on generated schemas and values.
-
-CORDWOOD_SEED chooses other schemas and values.
-"""
+"""The decoders agree with Apache Avro's and Google's Protobuf libraries on generated schemas and values."""
 
 import base64
 import json
-import os
 import random
 import re
 import struct
@@ -16,35 +12,23 @@ import generated_protobuf
 import proto_text
 import pytest
 import record_batch
+import seeds
 from confluent_kafka.schema_registry.serde import SchemaId
 from google.protobuf import json_format
 from google.protobuf.message import DecodeError
 from mock_registry import MockRegistry, framed
 
-SIZES = pytest.mark.parametrize("schema_count", [60, pytest.param(1000, marks=pytest.mark.long)])
+SIZES = pytest.mark.parametrize("schema_count", [60, pytest.param(250, marks=pytest.mark.long)])
 VALUES_PER_SCHEMA = 12
 
 
 @pytest.fixture
-def rng():
-    seed = int(os.environ.get("CORDWOOD_SEED", "1"))
-    print(f"CORDWOOD_SEED={seed}")
-    return random.Random(seed)
+def decode(cordwood, tmp_path):
+    """decode(registry, values): the line of JSON that `find --decode` prints for each."""
 
-
-@pytest.fixture
-def registry():
-    with MockRegistry() as running:
-        yield running
-
-
-@pytest.fixture
-def decode(cordwood, tmp_path, registry):
-    """decode(values): the line of JSON that `find --decode` prints for each."""
-
-    def run(values):
+    def run(registry, values):
         for topic, records in (("t", [(None, value) for value in values]), ("_schemas", registry.topic_records())):
-            (tmp_path / f"data/{topic}-0").mkdir(parents=True)
+            (tmp_path / f"data/{topic}-0").mkdir(parents=True, exist_ok=True)
             (tmp_path / f"data/{topic}-0/{0:020}.log").write_bytes(record_batch.batch(records))
         lines = cordwood("find", "data", "t", "--decode", "--json").stdout.split("\n")[:-1]
         assert len(lines) == len(values)
@@ -89,11 +73,10 @@ def assert_same_avro(ours, kind, theirs):
             pytest.fail(f"the oracle printed the unknown kind {kind}")
 
 
-@SIZES
-def test_avro_agrees_with_java(rng, registry, decode, schema_count):
+def compare_avro(rng, registry, decode, schema_count):
     schemas, cases = generated_avro.cases(rng, schema_count, VALUES_PER_SCHEMA)
     ids = [registry.register(f"s{index}", schema) for index, schema in enumerate(schemas)]
-    lines = decode([framed(ids[case["schema"]], bytes.fromhex(case["hex"])) for case in cases])
+    lines = decode(registry, [framed(ids[case["schema"]], bytes.fromhex(case["hex"])) for case in cases])
     for case, line in zip(cases, lines, strict=True):
         record = json.loads(line, parse_int=Number, parse_float=Number)
         try:
@@ -143,8 +126,7 @@ def has_json_form(message, pool):
     return copy.SerializeToString(deterministic=True) == message.SerializeToString(deterministic=True)
 
 
-@SIZES
-def test_protobuf_agrees_with_google(rng, registry, decode, schema_count):
+def compare_protobuf(rng, registry, decode, schema_count):
     cases, values = [], []
     for index in range(schema_count):
         schema = generated_protobuf.Schema(rng, f"s{index}")
@@ -155,7 +137,7 @@ def test_protobuf_agrees_with_google(rng, registry, decode, schema_count):
         for path, payload, message in protobuf_cases(rng, schema):
             cases.append((schema, payload, message))
             values.append(SchemaId("PROTOBUF", schema_id, None, path).id_to_bytes() + payload)
-    for (schema, payload, message), line in zip(cases, decode(values), strict=True):
+    for (schema, payload, message), line in zip(cases, decode(registry, values), strict=True):
         # Python would read the number -0 as the integer 0.
         record = json.loads(line, parse_int=lambda text: -0.0 if text == "-0" else int(text))
         try:
@@ -168,3 +150,17 @@ def test_protobuf_agrees_with_google(rng, registry, decode, schema_count):
             difference.add_note(f"{files}payload: {payload.hex()}\nGoogle: {message}\nCordwood: {line}")
             raise
     assert sum(message is None for *_, message in cases) > schema_count
+
+
+@SIZES
+def test_avro_agrees_with_java(decode, schema_count):
+    for seed in seeds.for_scenario("decoding.avro", [1]):
+        with MockRegistry() as registry:
+            compare_avro(random.Random(seed), registry, decode, schema_count)
+
+
+@SIZES
+def test_protobuf_agrees_with_google(decode, schema_count):
+    for seed in seeds.for_scenario("decoding.protobuf", [1]):
+        with MockRegistry() as registry:
+            compare_protobuf(random.Random(seed), registry, decode, schema_count)

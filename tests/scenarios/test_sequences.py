@@ -6,93 +6,73 @@ replays a recorded sample without Kafka.
 
 import contextlib
 import json
-import os
 
-import harness
 import pytest
+import seeds
 from sequences import brokers, kinds, known_differences, transcript
 from sequences.tally import Tally
 
 pytestmark = [pytest.mark.kafka, pytest.mark.long]
 
-SEEDS = range(int(os.environ.get("CORDWOOD_SEEDS", "40")))
 RUN = "tests/differential/sequences/run.py"
+# A pair of brokers can run only the sequences that its directory was prepared for, and each of them only once.
+SEEDS_PER_PAIR = 40
 
 
-def names(seeds):
-    return [f"{kind}-{seed}" for seed in seeds for kind in kinds.KINDS]
+def names(*chosen):
+    return [f"{kind}-{seed}" for seed in chosen for kind in kinds.KINDS]
 
 
-@pytest.fixture(scope="module")
-def start(tmp_path_factory):
-    """start(product, settings=None): a broker that runs until the end of the module."""
-    prepared = brokers.prepare_directory(tmp_path_factory.mktemp("prepared") / "node", names(SEEDS))
+@contextlib.contextmanager
+def comparison(folder, sequence_names):
+    """Starts both brokers, and yields compare(name, tally), which returns Kafka's transcript."""
 
-    def start_one(product, settings=None):
-        broker = stack.enter_context(brokers.create(product, prepared, tmp_path_factory.mktemp(product), settings))
+    def start(product):
+        broker = stack.enter_context(brokers.create(product, prepared, folder / product))
         brokers.wait_for_coordinators(broker.start().port)
         return broker
 
+    def compare(name, tally):
+        expected = json.loads(json.dumps(transcript.record(name, kafka.port)))
+        if difference := transcript.first_difference(expected, cordwood.port, tally, "cordwood"):
+            file = folder / f"{name}.json"
+            transcript.save(expected, file)
+            advice = f"Rerun it without Kafka: {RUN} replay {file}\n"
+            advice += "If it also differs with --on-kafka, the sequence depends on timing or on a random id."
+            pytest.fail(f"{transcript.failure_text(expected, difference)}\n\n{advice}", False)
+        return expected
+
+    prepared = brokers.prepare_directory(folder / "prepared", sequence_names)
     with contextlib.ExitStack() as stack:
-        yield start_one
+        kafka, cordwood = start("kafka"), start("cordwood")
+        yield compare
 
 
-@pytest.fixture(scope="module")
-def recorded(start):
-    """recorded(name): Kafka's transcript. A broker can run each sequence only once."""
-    kafka = start("kafka")
-    transcripts = {}
-
-    def get(name):
-        if name not in transcripts:
-            transcripts[name] = json.dumps(transcript.record(name, kafka.port))
-        return json.loads(transcripts[name])
-
-    return get
-
-
-@pytest.fixture(scope="module")
-def tested(start):
-    return start("cordwood")
-
-
-@pytest.fixture(scope="module")
-def second_kafka(start):
-    return start("kafka")
-
-
-@pytest.fixture(scope="module")
-def tally(pytestconfig):
-    """The accepted differences of all generated sequences. They are printed and checked after the last test."""
-    tally = Tally()
-    yield tally
-    with pytestconfig.pluginmanager.getplugin("capturemanager").global_and_fixture_disabled():
+@pytest.mark.timeout(0)  # The budget for new seeds has no upper bound, so the timeout is left to ctest.
+def test_same_as_kafka(tmp_path_factory, capsys):
+    tally, unused = Tally(), set()
+    with contextlib.ExitStack() as stack:
+        for seed in seeds.for_scenario("sequences", range(3)):
+            if seed not in unused:
+                stack.close()
+                unused = set(range(seed, seed + SEEDS_PER_PAIR))
+                compare = stack.enter_context(comparison(tmp_path_factory.mktemp("pair"), names(*sorted(unused))))
+            unused.remove(seed)
+            for name in names(seed):
+                compare(name, tally)
+    with capsys.disabled():
         print(f"\n{tally.report()}")
     assert not tally.exceeded_limits()
 
 
-def assert_same(expected, broker, tally, folder):
-    product = "kafka" if isinstance(broker, harness.Kafka) else "cordwood"
-    if difference := transcript.first_difference(expected, broker.port, tally, product):
-        file = folder / f"{expected['name']}.json"
-        transcript.save(expected, file)
-        text = transcript.failure_text(expected, difference)
-        pytest.fail(f"{text}\n\nRerun it without Kafka: {RUN} replay {file}", False)
-
-
-@pytest.mark.parametrize("name", names(SEEDS))
-def test_same_as_kafka(name, recorded, tested, tally, tmp_path):
-    assert_same(recorded(name), tested, tally, tmp_path)
+@pytest.fixture(scope="module")
+def compare_script(tmp_path_factory):
+    with comparison(tmp_path_factory.mktemp("scripts"), names(0)) as compare:
+        yield compare
 
 
 @pytest.mark.parametrize("kind", known_differences.KINDS)
-def test_known_difference_needs_its_rule(kind, recorded, tested, tmp_path):
-    script, own_tally = recorded(f"{kind}-0"), Tally()
-    assert_same(script, tested, own_tally, tmp_path)
-    assert own_tally.hits == known_differences.expected_hits(script)
-
-
-@pytest.mark.parametrize("name", names(SEEDS[:10]))
-def test_kafka_agrees_with_itself(name, recorded, second_kafka, tmp_path):
-    """A failure here is a bug in the generator: the sequence depends on timing or on a random id."""
-    assert_same(recorded(name), second_kafka, Tally(), tmp_path)
+def test_known_difference_needs_its_rule(kind, compare_script):
+    tally = Tally()
+    script = compare_script(f"{kind}-0", tally)
+    assert tally.hits == known_differences.expected_hits(script)

@@ -4,18 +4,18 @@
 // the file system and what the clients know. Each copy then gets a broker of its own, the clients recover, and
 // history.h checks what consumers see.
 //
-// CORDWOOD_SEED=N chooses the first script. CORDWOOD_SCRIPTS=N runs N scripts in full: with a crash before every call
-// that changes a file, every kind of recovery after each crash, and a second check after compaction and a restart.
+// With CORDWOOD_SEED (see tests/seeds.h), each script runs in full: with a crash before every call that changes a file,
+// every kind of recovery after each crash, and a second check after compaction and a restart.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <atomic>
-#include <cstdlib>
 #include <memory>
 #include <mutex>
 #include <thread>
 
+#include "../../seeds.h"
 #include "base/io_pool.h"
 #include "history.h"
 #include "protocol/messages/offset_commit.h"
@@ -35,11 +35,6 @@ using enum Step::Kind;
 
 enum class Crash { process, power };
 enum class Coverage { quick, full };
-
-std::optional<std::uint64_t> number_from_environment(const char* name) {
-  const char* text = std::getenv(name);
-  return text == nullptr ? std::nullopt : std::optional(std::stoull(text));
-}
 
 // A disk on which the topics exist.
 struct Machine {
@@ -158,11 +153,10 @@ void check_crash(Machine& machine, CrashPoint& point, Recovery recovery, Coverag
   }
 }
 
-void crash_at_every_write(Durability durability, Crash crash, std::uint64_t default_seed) {
-  const std::uint64_t first_seed = number_from_environment("CORDWOOD_SEED").value_or(default_seed);
-  const std::optional<std::uint64_t> scripts = number_from_environment("CORDWOOD_SCRIPTS");
-  const Coverage coverage = scripts ? Coverage::full : Coverage::quick;
-  for (std::uint64_t seed = first_seed; seed < first_seed + scripts.value_or(1); ++seed) {
+void crash_at_every_write(Durability durability, Crash crash, std::string_view name, std::uint64_t fixed_seed) {
+  const Coverage coverage = Seeds::are_fixed() ? Coverage::quick : Coverage::full;
+  for (Seeds seeds(name, fixed_seed, 1); seeds.next();) {
+    const std::uint64_t seed = seeds.current();
     Machine machine(durability);
     std::vector<CrashPoint> points = record_crash_points(machine, seed, crash, coverage);
     fmt::print("seed {}: {} crashes\n", seed, points.size());
@@ -178,11 +172,11 @@ void crash_at_every_write(Durability durability, Crash crash, std::uint64_t defa
 }
 
 TEST(TransactionCrash, TheProcessDiesAtEveryWrite) {
-  crash_at_every_write(Durability::page_cache, Crash::process, 1);
+  crash_at_every_write(Durability::page_cache, Crash::process, "transactions.kills", 1);
 }
 
 TEST(TransactionCrash, ThePowerFailsAtEveryWrite) {
-  crash_at_every_write(Durability::flushed, Crash::power, 2);
+  crash_at_every_write(Durability::flushed, Crash::power, "transactions.power_cuts", 2);
 }
 
 // --- A clean shutdown during a commit ---

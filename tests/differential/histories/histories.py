@@ -2,7 +2,7 @@
 """Differential histories: the same history of a partition log over Apache Kafka's own storage classes (HistoryDriver.java)
 and over ours (log_driver.cc) leaves equal files and gives equal answers; a toy log (model.py) agrees with both.
 
-  histories.py DRIVER                         the kept histories, then a small fixed set
+  histories.py DRIVER                         the kept histories, then a small fixed set, or the seeds of e2e/seeds.py
   histories.py DRIVER --count 2000 --seed 7   the kept ones, then the histories of 2000 seeds from 7 on
   histories.py DRIVER --show FILE             one history: both answers beside each other
   histories.py --kafka FILE                   one history, what Kafka says to each line; no driver of ours needed
@@ -33,15 +33,17 @@ import collections
 import glob
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
 import tempfile
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, HERE)
+sys.path[:0] = [HERE, os.path.join(HERE, "..", "..", "e2e")]
 import generator  # noqa: E402
 import model  # noqa: E402
+import seeds  # noqa: E402
 
 GOLDEN = os.path.join(HERE, "..", "..", "golden", "histories")
 QUESTIONS = {"read", "time", "max-time", "epoch-end", "offsets", "producers", "files"}
@@ -360,14 +362,16 @@ def main():
         for path in sorted(glob.glob(os.path.join(GOLDEN, "*.txt"))):
             done += 1
             failed += not examine(comparison, os.path.basename(path), read_history(path), None, arguments.shrink)
-        for seed in range(arguments.seed, arguments.seed + arguments.count):
+        for seed in seeds.choose("histories", range(arguments.seed, arguments.seed + arguments.count)):
             if failed >= arguments.stop_after:
                 break
             done += 1
             history = generator.generate(seed, features, arguments.length)
-            failed += not examine(comparison, f"seed {seed}", history, arguments.keep, arguments.shrink)
+            if not examine(comparison, f"seed {seed}", history, arguments.keep, arguments.shrink):
+                failed += 1
+                print(f"To repeat this seed: CORDWOOD_SEED={seed} python3 {shlex.join(sys.argv)}")
             if sys.stderr.isatty():
-                print(f"{seed - arguments.seed + 1} of {arguments.count}", end="\r", file=sys.stderr)
+                print(f"{done} histories", end="\r", file=sys.stderr)
         for reason, count in comparison.parted.most_common():
             print(f"{count} compared up to a known difference: {reason}")
         print(f"{done} histories, {failed} differ; {comparison.compared} answers compared")

@@ -6,7 +6,9 @@
 #include <cstdlib>
 #include <iostream>
 #include <string>
+#include <vector>
 
+#include "../../seeds.h"
 #include "run.h"
 
 namespace cordwood::broker::simulation::randomized::simulation_test {
@@ -14,27 +16,60 @@ namespace {
 
 constexpr std::uint64_t kParts = 4;
 constexpr std::uint64_t kShortSeedsPerPart = 50;
-constexpr std::uint64_t kLongSeedsPerPart = 2'500;
 constexpr std::uint64_t kShortDiskSeedsPerPart = 10;
-constexpr std::uint64_t kLongDiskSeedsPerPart = 1'250;
-constexpr std::uint64_t kLongSingleNodeSeedsPerPart = 250;
 constexpr std::uint64_t kShortTieredSeedsPerPart = 8;
-constexpr std::uint64_t kLongTieredSeedsPerPart = 500;
 constexpr int kMaxReportedFailures = 5;
+// Each kind of run has kSeedsPerKind seeds, of which all but the first kFirstLongSeed are long.
+constexpr std::uint64_t kSeedsPerKind = kFirstDiskSeed;
+constexpr std::uint64_t kLongSeedsPerKind = kSeedsPerKind - kFirstLongSeed;
+constexpr int kMaxSeedsForRareEvents = 5'000;
+
+bool passes(std::uint64_t seed, Coverage& coverage) {
+  // Before the run, because a failed CHECK ends the process.
+  std::cerr << "seed " << seed << '\r';
+  const RunResult result = run_seed(seed);
+  for (const auto& [event, count] : result.coverage) coverage[event] += count;
+  if (result.violation) ADD_FAILURE() << result.report;
+  return !result.violation;
+}
 
 // Runs the seeds from `first` to `last` inclusive.
 void run_seeds(std::uint64_t first, std::uint64_t last, Coverage& coverage) {
   int failures = 0;
   for (std::uint64_t seed = first; seed <= last && failures < kMaxReportedFailures; ++seed) {
-    // Before the run, because a failed CHECK ends the process.
-    std::cerr << "seed " << seed << '\r';
-    const RunResult result = run_seed(seed);
-    for (const auto& [event, count] : result.coverage) coverage[event] += count;
-    if (!result.violation) continue;
-    ++failures;
-    ADD_FAILURE() << result.report;
+    if (!passes(seed, coverage)) ++failures;
   }
   std::cerr << fmt::format("seeds {} to {}: {}\n", first, last, coverage);
+}
+
+// Maps any number to a long seed of the kind that begins at `first_of_kind`. Such a seed maps to itself.
+constexpr std::uint64_t long_seed(std::uint64_t first_of_kind, std::uint64_t number) {
+  const std::uint64_t first = first_of_kind + kFirstLongSeed;
+  return first + (number + kLongSeedsPerKind - first % kLongSeedsPerKind) % kLongSeedsPerKind;
+}
+static_assert(long_seed(0, 7'241) == 7'241 && long_seed(kFirstDiskSeed, 199'999) == 199'999);
+static_assert(long_seed(kFirstDiskSeed, 200'000) == 101'000);
+
+// Runs the seeds that tests/seeds.h chooses, of which none is fixed. Each kind uses another part, and so another shard.
+void run_new_seeds(std::string_view name, std::uint64_t first_of_kind, std::uint64_t part,
+                   const std::vector<std::string>& expected_events) {
+  if (part != first_of_kind / kSeedsPerKind) return;
+  Coverage coverage;
+  int count = 0;
+  Seeds seeds(name);
+  for (; seeds.next(); ++count) {
+    if (!passes(long_seed(first_of_kind, seeds.current()), coverage)) return;
+  }
+  if (!Seeds::has_budget() || testing::Test::HasFailure()) return;
+  // A slow machine may spend its budget before a rare event has occurred.
+  std::uint64_t number = seeds.current();
+  for (const std::string& event : expected_events) {
+    for (; coverage[event] == 0 && count < kMaxSeedsForRareEvents; ++count) {
+      if (!passes(long_seed(first_of_kind, ++number), coverage)) return;
+    }
+    EXPECT_GT(coverage[event], 0) << event;
+  }
+  std::cerr << fmt::format("{} long seeds: {}\n", count, coverage);
 }
 
 class RandomFaults : public testing::TestWithParam<std::uint64_t> {};
@@ -66,9 +101,7 @@ TEST_P(RandomFaults, KeepEveryInvariant) {
                             "slow links"}) {
     EXPECT_GT(coverage[event], 0) << event;
   }
-  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
-  const std::uint64_t first_long = kFirstLongSeed + GetParam() * kLongSeedsPerPart;
-  run_seeds(first_long, first_long + kLongSeedsPerPart - 1, coverage);
+  run_new_seeds("simulation.network", 0, GetParam(), {});
 }
 
 INSTANTIATE_TEST_SUITE_P(Part, RandomFaults, testing::Range<std::uint64_t>(0, kParts));
@@ -82,15 +115,10 @@ TEST_P(RandomDiskFaults, LoseNoRecord) {
   for (const char* event : {"flipped bits", "shortened segments", "missing segments", "copied ranges", "tombstones"}) {
     EXPECT_GT(coverage[event], 0) << event;
   }
-  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
-  const std::uint64_t first_long = kFirstDiskSeed + kFirstLongSeed + GetParam() * kLongDiskSeedsPerPart;
-  run_seeds(first_long, first_long + kLongDiskSeedsPerPart - 1, coverage);
-  for (const char* event :
-       {"zeroed blocks", "missing directories", "unreadable blocks", "damaged checkpoints",
-        "damaged indexes and snapshots", "faults in a second replica", "stale backups", "full disks", "read errors",
-        "write errors", "copied logs", "offline tools", "operator commands"}) {
-    EXPECT_GT(coverage[event], 0) << event;
-  }
+  run_new_seeds("simulation.disks", kFirstDiskSeed, GetParam(),
+                {"zeroed blocks", "missing directories", "unreadable blocks", "damaged checkpoints",
+                 "damaged indexes and snapshots", "faults in a second replica", "stale backups", "full disks",
+                 "read errors", "write errors", "copied logs", "offline tools", "operator commands"});
 }
 
 TEST_P(RandomDiskFaults, CostASingleNodeOnlyWhatTheyDestroy) {
@@ -100,13 +128,9 @@ TEST_P(RandomDiskFaults, CostASingleNodeOnlyWhatTheyDestroy) {
   for (const char* event : {"acknowledged batches", "committed transactions", "damaged indexes and snapshots"}) {
     EXPECT_GT(coverage[event], 0) << event;
   }
-  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
-  const std::uint64_t first_long = kFirstSingleNodeSeed + kFirstLongSeed + GetParam() * kLongSingleNodeSeedsPerPart;
-  run_seeds(first_long, first_long + kLongSingleNodeSeedsPerPart - 1, coverage);
-  for (const char* event : {"flipped bits", "zeroed blocks", "shortened segments", "missing segments", "power cuts",
-                            "full disks", "read errors", "write errors", "offline tools", "reports of the scrubber"}) {
-    EXPECT_GT(coverage[event], 0) << event;
-  }
+  run_new_seeds("simulation.single_node", kFirstSingleNodeSeed, GetParam(),
+                {"flipped bits", "zeroed blocks", "shortened segments", "missing segments", "power cuts", "full disks",
+                 "read errors", "write errors", "offline tools", "reports of the scrubber"});
 }
 
 INSTANTIATE_TEST_SUITE_P(Part, RandomDiskFaults, testing::Range<std::uint64_t>(0, kParts));
@@ -121,15 +145,11 @@ TEST_P(RandomTieringFaults, KeepEveryRecordInSomeTier) {
                             "deleted remote segments", "store faults", "elections", "aborted transactions"}) {
     EXPECT_GT(coverage[event], 0) << event;
   }
-  if (std::getenv("CORDWOOD_LONG") == nullptr) return;
-  const std::uint64_t first_long = kFirstTieredSeed + kFirstLongSeed + GetParam() * kLongTieredSeedsPerPart;
-  run_seeds(first_long, first_long + kLongTieredSeedsPerPart - 1, coverage);
-  for (const char* event : {"remote reads", "failed remote reads", "deleted attempts", "periods of remote retention",
-                            "periods of store errors", "corrupt store reads", "store outages", "stalled store calls",
-                            "kills", "power cuts", "wiped disks", "removed replicas", "record deletions",
-                            "missing segments", "copied ranges", "ranges copied from the store"}) {
-    EXPECT_GT(coverage[event], 0) << event;
-  }
+  run_new_seeds("simulation.tiered", kFirstTieredSeed, GetParam(),
+                {"remote reads", "failed remote reads", "deleted attempts", "periods of remote retention",
+                 "periods of store errors", "corrupt store reads", "store outages", "stalled store calls", "kills",
+                 "power cuts", "wiped disks", "removed replicas", "record deletions", "missing segments",
+                 "copied ranges", "ranges copied from the store"});
 }
 
 INSTANTIATE_TEST_SUITE_P(Part, RandomTieringFaults, testing::Range<std::uint64_t>(0, kParts));
