@@ -24,7 +24,8 @@ function(script_test name)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 600)
   endif()
-  add_test(NAME ${name} COMMAND ${ARG_COMMAND} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME ${name} COMMAND ${Python3_EXECUTABLE} tests/supervise.py --exit-with-parent ${ARG_COMMAND}
+           WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   math(EXPR timeout "${ARG_TIMEOUT} * 3")  # a guard against hanging, also on a slow and busy machine
   set_tests_properties(${name} PROPERTIES TIMEOUT ${timeout} SKIP_RETURN_CODE 77 RUN_SERIAL ${ARG_SERIAL}
                        COST ${ARG_TIMEOUT}  # the long tests start first, so that none runs alone at the end
@@ -41,7 +42,7 @@ script_test(lint.rules COMMAND ${Python3_EXECUTABLE} tools/lint.py --self-test)
 script_test(lint.layers COMMAND ${Python3_EXECUTABLE} tools/lint.py)
 script_test(lint.structure COMMAND ${Python3_EXECUTABLE} tools/check_structure.py)
 script_test(lint.headers_alone COMMAND ${Python3_EXECUTABLE} tools/check_headers.py --build ${CMAKE_BINARY_DIR} TIMEOUT 1800)
-script_test(lint.new_code COMMAND tests/with_clients.sh tools/lint_new_code.py --build ${CMAKE_BINARY_DIR} TIMEOUT 1800)
+script_test(lint.new_code COMMAND tests/with_clients.sh tools/lint_new_code.py --build ${CMAKE_BINARY_DIR} TIMEOUT 3000)
 script_test(lint.page COMMAND sh -c "cd web && npm run --silent check && npm run --silent lint")
 
 script_test(dev.machines COMMAND ${Python3_EXECUTABLE} tests/dev_script.py)
@@ -51,6 +52,7 @@ script_test(simulation.mutants COMMAND ${Python3_EXECUTABLE} tests/simulation/mu
 add_subdirectory(bench)
 add_subdirectory(differential)
 add_subdirectory(e2e)
+add_subdirectory(kafka_suite)
 
 # One entry for each pytest file, so that ctest runs them in parallel.
 file(GLOB scenarios CONFIGURE_DEPENDS scenarios/test_*.py)
@@ -60,6 +62,9 @@ foreach(file IN LISTS scenarios)
   pytest_test(${name} ${file})
 endforeach()
 pytest_test(costs tests/costs)
+# The soak test takes an hour beside the rest of its part, so it starts first. The test of small limits needs two cores.
+set_tests_properties(scenarios.soak PROPERTIES COST 3600)
+set_tests_properties(scenarios.small_limits PROPERTIES RUN_SERIAL ON)
 
 # The harness itself: a test that must fail, so that a green suite means something.
 add_executable(must_fail_test must_fail_test.cc)

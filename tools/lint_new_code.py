@@ -29,6 +29,8 @@ CLANG_TIDY = "clang-tidy-22"
 CLANG_FLAGS = ["-std=gnu++23", "-Wthread-safety", '-DCORDWOOD_VERSION=""', '-DCORDWOOD_BINARY=""']
 # Libraries that are not named here share one batch. Two libraries in one namespace must not share one.
 TIDY_BATCH_OF = {"storage": "storage", "broker": "broker", "cli": "tools", "offline": "tools"}
+# Each folder at or below these is one batch. Any other file outside src/ is a program, and a batch of its own.
+TIDY_FOLDERS = ("tests/crash/", "tests/simulation/", "bench/broker/")
 MYPY_FLAGS = ["--disallow-untyped-defs", "--disallow-any-generics", "--follow-imports=silent"]
 
 
@@ -70,7 +72,7 @@ def tidy_batches(files: list[str]) -> dict[str, list[str]]:
         name = path.replace("/", "_")
         if path.startswith("src/"):
             name = TIDY_BATCH_OF.get(path.split("/")[1], "other") + ("_test" if is_test(path) else "")
-        elif path.startswith(("tests/crash/", "tests/simulation/")):
+        elif path.startswith(TIDY_FOLDERS):
             name = str(Path(path).parent).replace("/", "_")
         batches[name].append(path)
     return batches
@@ -99,8 +101,10 @@ def tidy(root: Path, build: Path, name: str, files: list[str]) -> list[str]:
 
 def check_cpp(root: Path, build: Path, files: list[str]) -> list[str]:
     findings = run_on(root, ["clang-format-19", "--dry-run", "-Werror"], files)
+    # The largest batches start first, so that none runs alone at the end.
+    batches = sorted(tidy_batches(files).items(), key=lambda batch: -len(batch[1]))
     with ThreadPoolExecutor(os.cpu_count()) as pool:
-        for found in pool.map(lambda batch: tidy(root, build, *batch), tidy_batches(files).items()):
+        for found in pool.map(lambda batch: tidy(root, build, *batch), batches):
             findings += found
     return findings
 

@@ -1,7 +1,10 @@
 # One entry point per decoder: fuzz_<name>.cc, with what it was fed in corpus/<name>/.
 #
-# One program, fuzz_replay, replays every corpus (the tests fuzz.<name>). With CORDWOOD_FUZZ (preset fuzz: a clang build in
-# which fuzzer-no-link tells the fuzzer which branches of the libraries an input took), each becomes a libFuzzer program instead:
+# Two programs replay the corpora. fuzz_replay (the tests fuzz.<name>) needs only the libraries that CI sanitizes, and
+# fuzz_tools_replay (fuzz_tools.<name>) has the entry points that include a header of a higher layer.
+#
+# With CORDWOOD_FUZZ (preset fuzz: a clang build in which fuzzer-no-link tells the fuzzer which branches of the libraries an
+# input took), each entry point becomes a libFuzzer program instead:
 #   ./dev fuzz <name>
 
 if(CORDWOOD_FUZZ)
@@ -13,28 +16,40 @@ if(CORDWOOD_FUZZ)
   endif()
 endif()
 
+set(fuzz_libraries cordwood_broker cordwood_decoding cordwood_net)
+set(fuzz_tools_libraries cordwood_server)
+
 file(GLOB entry_points CONFIGURE_DEPENDS fuzz_*.cc)
-set(table "")
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${entry_points})
 foreach(source IN LISTS entry_points)
   cmake_path(GET source STEM program)
   string(REGEX REPLACE "^fuzz_" "" name ${program})
   cordwood_use_precompiled_header(${source} library)
+  file(STRINGS ${source} higher_headers REGEX "^#include \"(node|client|command|datadir|cli|offline|inspector|server)/")
+  if(higher_headers)
+    set(group fuzz_tools)
+  else()
+    set(group fuzz)
+  endif()
   if(CORDWOOD_FUZZ)
     add_executable(${program} ${source})
-    target_link_libraries(${program} PRIVATE cordwood_server)
+    target_link_libraries(${program} PRIVATE ${${group}_libraries})
     target_link_options(${program} PRIVATE -fsanitize=fuzzer)
   else()
     set_source_files_properties(${source} PROPERTIES COMPILE_DEFINITIONS LLVMFuzzerTestOneInput=cordwood_fuzz_${name})
-    add_test(NAME fuzz.${name} COMMAND fuzz_replay ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
-    set_tests_properties(fuzz.${name} PROPERTIES TIMEOUT 600)
-    string(APPEND table "ENTRY_POINT(${name})\n")
+    add_test(NAME ${group}.${name} COMMAND ${group}_replay ${name} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${name})
+    set_tests_properties(${group}.${name} PROPERTIES TIMEOUT 600)
+    list(APPEND ${group}_sources ${source})
+    string(APPEND ${group}_table "ENTRY_POINT(${name})\n")
   endif()
 endforeach()
 
 if(NOT CORDWOOD_FUZZ)
-  file(CONFIGURE OUTPUT entry_points.inc CONTENT "${table}")
-  add_executable(fuzz_replay EXCLUDE_FROM_ALL replay_main.cc ${entry_points})
-  target_include_directories(fuzz_replay PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-  target_link_libraries(fuzz_replay PRIVATE cordwood_server)
-  set_target_properties(fuzz_replay PROPERTIES CORDWOOD_TEST_PROGRAM ON)
+  foreach(group fuzz fuzz_tools)
+    file(CONFIGURE OUTPUT ${group}/entry_points.inc CONTENT "${${group}_table}")
+    add_executable(${group}_replay EXCLUDE_FROM_ALL replay_main.cc ${${group}_sources})
+    target_include_directories(${group}_replay PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/${group})
+    target_link_libraries(${group}_replay PRIVATE ${${group}_libraries})
+    set_target_properties(${group}_replay PROPERTIES CORDWOOD_TEST_PROGRAM ON)
+  endforeach()
 endif()

@@ -1,8 +1,14 @@
 """tests/runner gives every test one home, and its summary hides no failure and no skip."""
 
+import os
+import re
+import shutil
+import signal
 import subprocess
 import sys
+from pathlib import Path
 
+import harness
 import pytest
 import results
 import run_part
@@ -48,12 +54,88 @@ def test_a_test_without_a_home_and_an_entry_without_a_test_are_errors():
 
 def test_a_part_builds_and_runs_nothing_that_it_leaves_to_another(tmp_path):
     table = tmp_path / "tiers.toml"
-    table.write_text('parts.units = {tests = ["*"], without = ["slow"]}\nparts.slow = {tests = ["crash_test.*"]}')
+    table.write_text('parts.units = {tests = ["*"], without = ["@slow"]}\nparts.slow = {tests = ["crash_test.*"]}')
     parts = Tiers.load(table).parts
     tests = ["base_test.1", "base_test.2", "crash_test.1", "fuzz.batch"]
     assert [test for test in tests if not parts["units"].patterns(test)] == ["crash_test.1"]
     assert run_part.programs(parts["units"], tests) == ["base_test"]
     assert run_part.programs(parts["slow"], tests) == ["crash_test"]
+
+
+def test_a_part_can_name_another_and_keeps_the_tests_that_it_names_exactly(tmp_path):
+    table = tmp_path / "tiers.toml"
+    table.write_text("""
+        parts.first = {tests = ["s.*", "s.a::test_x"], without = ["s.a", "s.b"]}
+        parts.again = {tests = ["@first"], without = ["s.c"], repeats = true}
+    """)
+    tiers = Tiers.load(table)
+    cases = [("s.a", "test_x"), ("s.a", "test_y"), ("s.b", "test_x"), ("s.c", "test_x"), ("s.d", "test_x")]
+    assert [case for case in cases if tiers.runs("again", *case, False)] == [cases[0], cases[4]]
+    errors = run_part.table_errors(tiers, tiers.parts["first"], ["s.a", "s.c"])
+    assert errors == ["s.b in the part first matches no test"]
+    table.write_text('parts.again = {tests = ["@frist"]}')
+    with pytest.raises(SystemExit, match="@frist in the part again names no part"):
+        Tiers.load(table)
+
+
+@pytest.mark.parametrize(("file", "long_part"), [("new", "broker"), ("cluster_new", "cluster")])
+def test_a_new_scenario_needs_no_entry(file, long_part):
+    homes = [Tiers.load().home(f"scenarios.{file}", "test_x", is_long).name for is_long in (False, True)]
+    assert homes == ["test", long_part]
+
+
+@pytest.mark.parametrize(
+    ("name", "advice"), [("asan-node", "run ./dev test long asan\n"), ("checks", "--list"), ("3000", "SEED_BUDGET")]
+)
+def test_an_old_or_unknown_part_is_rejected(name, advice):
+    done = subprocess.run([f"{harness.ROOT}/dev", "test", "long", name], capture_output=True, text=True)
+    assert done.returncode == 1 and advice in done.stderr
+
+
+def test_only_a_long_part_gets_a_new_seed_and_its_failures_name_it(tmp_path, monkeypatch):
+    for name in ("CORDWOOD_SEED", "CORDWOOD_SEED_BUDGET"):
+        monkeypatch.delenv(name, raising=False)
+    (tmp_path / "CTestTestfile.cmake").write_text("add_test(t /bin/sh -c [[echo $CORDWOOD_SEED >seed && false]])")
+
+    def run(**fields):
+        (outcome,) = run_part.run(Part("p", ["*"], **fields), tmp_path, ["t"], 1, "*")
+        return (tmp_path / "seed").read_text().strip(), outcome.reason
+
+    assert run() == run(long=True, repeats=True) == ("", "")
+    seed, reason = run(long=True)
+    assert reason == f"repeat it with CORDWOOD_SEED={seed} CORDWOOD_SEED_BUDGET=1 ./dev test long p --only t"
+    assert run(long=True)[0] != seed
+    monkeypatch.setenv("CORDWOOD_SEED", seed)
+    assert run(long=True) == (seed, reason)
+
+
+@pytest.fixture
+def clone(tmp_path):
+    """The real scripts, with nothing to install or build, and one test that never ends and starts a daemon."""
+    for folder in (".ci", "tools/dev", "tests/runner"):
+        shutil.copytree(Path(harness.ROOT, folder), tmp_path / folder)
+    for file in ("dev", "tests/supervise.py"):
+        shutil.copy(Path(harness.ROOT, file), tmp_path / file)
+    with (tmp_path / "tools/dev/test.sh").open("a") as script:
+        script.write("prepare_dev_tree() { :; }\nwant_browser() { :; }\n")
+    (tmp_path / "tests/tiers.toml").write_text('parts.test.tests = ["*"]')
+    (tmp_path / "build/dev").mkdir(parents=True)
+    test = 'setsid sleep 3600 & ln -s "$PPID $$ $!" ../../pids && wait'
+    (tmp_path / "build/dev/CTestTestfile.cmake").write_text(f"add_test(t /bin/sh -c [[{test}]])")
+    return tmp_path
+
+
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=lambda number: number.name)
+@pytest.mark.parametrize("send", [os.kill, os.killpg])
+@pytest.mark.parametrize("command", ["./dev test", ".ci/run"])
+def test_an_interrupted_run_ends_ctest_and_its_tests(clone, command, send, number):
+    options = {"cwd": clone, "stdout": subprocess.PIPE, "text": True, "start_new_session": True}
+    process = subprocess.Popen(["env", "--default-signal", *command.split()], **options)
+    harness.wait_until((clone / "pids").is_symlink, "the test to start")
+    send(process.pid, number)
+    output, _ = process.communicate(timeout=harness.TIMEOUT_SECONDS)
+    assert [pid for pid in os.readlink(clone / "pids").split() if Path("/proc", pid).exists()] == []
+    assert process.returncode != 0 and re.search(r"ended early.*\n0 passed, [12] failed", output)
 
 
 def test_outcomes_come_from_a_real_ctest_run(tmp_path):

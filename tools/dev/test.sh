@@ -19,11 +19,11 @@ finish_results() {
 
 record() { python3 -B tests/runner/results.py "$results" "$@"; }
 
-# run_part PART PRESET: more tests run at once than there are cores, because many of them wait for a broker or a timeout.
+# run_part PART PRESET [EXTRA_JOBS]: more tests run at once than there are cores, because many wait for a broker or a timeout.
 run_part() {
   say "running the part '$1' in build/$2"
-  env -u CORDWOOD_RESULTS python3 -B tests/runner/run_part.py "$1" --build "build/$2" --results "$results" \
-    --jobs "$((jobs + ${3:-2}))" --only "$only"
+  interruptible env -u CORDWOOD_RESULTS python3 tests/supervise.py --exit-with-parent \
+    python3 -B tests/runner/run_part.py "$1" --build "build/$2" --results "$results" --jobs "$((jobs + ${3:-2}))" --only "$only"
 }
 
 # build_test_programs PART PRESET [TARGET...]
@@ -35,6 +35,7 @@ build_test_programs() {
 }
 
 long_parts() { PYTHONPATH=tests/runner python3 -B -c 'import tiers; tiers.print_long_parts()'; }
+check_long_parts() { PYTHONPATH=tests/runner python3 -B -c 'import sys, tiers; tiers.check_long_parts(sys.argv[1:])' "$@"; }
 
 # prepare_dev_tree [TARGET...]: the program that `./dev run` starts, the clients, Kafka and the given test programs.
 prepare_dev_tree() {
@@ -56,9 +57,13 @@ test_everyday() {
 }
 
 test_ci() {
+  local checks units
   prepare_dev_tree; need_linters; need_java_lint_libraries; need_clang; need_junit
-  run_part promises dev 0
-  run_part lint dev 0
+  checks=$(python3 -B tests/runner/run_part.py checks --build build/dev --list --only "$only")
+  units=$(python3 -B tests/runner/run_part.py sanitized-units --build build/dev --list --only "$only")
+  [ -n "$checks$units" ] || die "no test of ./dev test ci matches '$only'; tests/tiers.toml lists the names"
+  [ -z "$checks" ] || run_part checks dev 0
+  [ -n "$units" ] || return 0
   build_test_programs sanitized-units asan+ubsan fuzz_replay
   run_part sanitized-units asan+ubsan 1
 }
@@ -72,24 +77,23 @@ test_packages() {
   rm -f build/packages.xml
   as_root env CORDWOOD_PART=packages "PATH=$PATH" "CORDWOOD_JUNIT_API=$CORDWOOD_JUNIT_API" \
     "CORDWOOD_BINARY=$root/build/release/cordwood" \
-    "CORDWOOD_RELEASE_BINARY=$root/build/release/cordwood" "$CORDWOOD_VENV/bin/python" -B -m pytest \
+    "CORDWOOD_RELEASE_BINARY=$root/build/release/cordwood" python3 tests/supervise.py --exit-with-parent \
+    "$CORDWOOD_VENV/bin/python" -B -m pytest \
     --junitxml=build/packages.xml tests/scenarios/test_{packages,container_image}.py "$@" || [ $? = 1 ]
   record --add-report build/packages.xml
 }
 
 test_long_part() {
   case $1 in
-    tsan-units) need_dev_build; need_unit_tests; need_clang; build_preset tsan threads_test; run_part "$1" tsan 0 ;;
-    tsan) prepare_dev_tree; need_clang; want_minio; build_preset tsan cordwood; run_part "$1" tsan 0 ;;
-    asan-faults) need_dev_build; need_unit_tests; need_clang; build_test_programs "$1" asan+ubsan; run_part "$1" asan+ubsan 0 ;;
-    asan-*)
-      prepare_dev_tree; need_clang; want_browser
-      [ "$1" != asan-clients ] || want_minio
-      build_preset asan+ubsan cordwood drivers
+    kafka) prepare_dev_tree; need_kafka_suite; run_part "$1" dev 0 ;;
+    tsan) prepare_dev_tree; need_clang; want_minio; build_preset tsan cordwood threads_test; run_part "$1" tsan 0 ;;
+    asan)
+      prepare_dev_tree; need_clang; want_browser; want_minio
+      build_test_programs "$1" asan+ubsan cordwood fuzz_tools_replay
       run_part "$1" asan+ubsan 1
       ;;
-    tiered) prepare_dev_tree; want_browser; want_minio; run_part "$1" dev 1 ;;
-    release | soak) prepare_release_tree; run_part "$1" release 0 ;;
+    # The extra job is for the soak test, whose load is light.
+    release) prepare_release_tree; need_clang; run_part "$1" release 1 ;;
     # Most of the simulated code is not optimized in build/dev.
     simulation)
       need_release_build; need_unit_tests
@@ -98,28 +102,22 @@ test_long_part() {
       run_part "$1" release 0
       ;;
     packages) verb_package; test_packages ;;
-    pgo) prepare_release_tree; build_pgo; configure pgo CORDWOOD_TESTS=ON; run_part "$1" pgo ;;
     *)
       prepare_dev_tree all drivers; need_long_clients; need_old_kafka; need_packages iproute2; want_browser
       [ "$1" != broker ] || need_prometheus
-      CORDWOOD_SCRIPTS=3 run_part "$1" dev 1
+      [ "$1" != cluster ] || want_minio
+      run_part "$1" dev 1
       ;;
   esac
 }
 
-# test_long [PART...] [HISTORIES]
+# test_long [PART...]
 test_long() {
-  local known parts=() word
-  known=$(long_parts | cut -d' ' -f1)
-  for word in "$@"; do
-    if [[ $word =~ ^[0-9]+$ ]]; then export CORDWOOD_HISTORIES=$word
-    elif grep -qxF -- "$word" <<<"$known"; then parts+=("$word")
-    else die "unknown part '$word'; ./dev test long --list lists the parts"
-    fi
-  done
-  [ ${#parts[@]} -gt 0 ] || mapfile -t parts <<<"$known"
+  local part parts=$*
+  check_long_parts "$@"
+  [ $# -gt 0 ] || parts=$(long_parts | cut -d' ' -f1)
   start_results
-  for word in "${parts[@]}"; do test_long_part "$word"; done
+  for part in $parts; do test_long_part "$part"; done
 }
 
 verb_test() {
@@ -156,7 +154,7 @@ verb_test() {
 verb_scenario() {
   prepare_dev_tree; need_junit
   use_installed_minio
-  tests/with_clients.sh -m pytest "$@"
+  exec tests/with_clients.sh -m pytest "$@"
 }
 
 verb_fuzz() {
