@@ -2,6 +2,7 @@ package adapter;
 
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import kafka.server.SharedServer;
@@ -19,13 +20,14 @@ public final class Broker {
   private final List<LoginRelay> relays = new CopyOnWriteArrayList<>();
   private volatile Map<String, Integer> ports = Map.of();
   private volatile BrokerProcess process;
-  private volatile boolean ready;
+  private volatile CompletableFuture<Void> ready = new CompletableFuture<>();
 
   private Broker(SharedServer server) {
     this.server = server;
     metadata =
         new MetadataView(
-            server.brokerConfig(), () -> isRunning() ? process.appliedMetadataOffset() : -1);
+            server.brokerConfig(),
+            () -> gauge("kafka_server_broker_metadata_metrics_last_applied_record_offset"));
   }
 
   public static Broker of(SharedServer server) {
@@ -52,7 +54,8 @@ public final class Broker {
   }
 
   public void start() throws Exception {
-    synchronized (this) {
+    // Until its exec, a new process holds the sockets that other brokers are about to take over.
+    synchronized (Broker.class) {
       if (isRunning()) {
         return;
       }
@@ -63,15 +66,20 @@ public final class Broker {
       BrokerSettings settings = new BrokerSettings(server);
       relays.addAll(LoginRelay.replacePrincipalBuilder(settings));
       ports = settings.ports;
-      ready = false;
+      ready = new CompletableFuture<>();
       process = new BrokerProcess(settings.values);
       PROCESSES.add(process);
     }
     process.awaitReadyLine();
-    ready = true;
+    ready.complete(null);
   }
 
-  public synchronized void stop() throws InterruptedException {
+  /** Completes when the latest process is ready. A member is then unfenced. */
+  CompletableFuture<Void> readiness() {
+    return ready;
+  }
+
+  public void stop() throws InterruptedException {
     if (process != null) {
       process.stop();
     }
@@ -91,7 +99,11 @@ public final class Broker {
     if (!isRunning()) {
       return BrokerState.NOT_RUNNING;
     }
-    return ready ? BrokerState.RUNNING : BrokerState.STARTING;
+    return ready.isDone() ? BrokerState.RUNNING : BrokerState.STARTING;
+  }
+
+  long gauge(String series) {
+    return isRunning() ? process.gauge(series) : -1;
   }
 
   public int port(ListenerName listener) {

@@ -23,9 +23,11 @@ import scala.jdk.javaapi.CollectionConverters;
 
 /**
  * The few Java objects of a broker that tests use to find it, to set it up and to wait for it.
- * Their state comes from Cordwood's files. Any other object or method fails the test.
+ * Their state comes from Cordwood's files and metrics. Any other object or method fails the test.
  */
 record BrokerParts(Broker broker, KafkaConfig config, MetadataView metadata) {
+  private static final String LOG_START =
+      "kafka_log_log_logstartoffset{topic=\"%s\",partition=\"%d\"}";
   private static final Class<?> LOG =
       Reflection.type("kafka.log.UnifiedLog", "org.apache.kafka.storage.internals.log.UnifiedLog");
 
@@ -35,7 +37,10 @@ record BrokerParts(Broker broker, KafkaConfig config, MetadataView metadata) {
       case "metadataCache" -> metadata.follow().cache;
       case "credentialProvider" -> metadata.follow().credentials;
       case "tokenCache" -> metadata.follow().tokens;
-      case "loader" -> part.with("lastAppliedOffset", () -> metadata.image().offset()).build();
+      case "loader" ->
+          !broker.isRunning()
+              ? null
+              : part.with("lastAppliedOffset", () -> metadata.image().offset()).build();
       case "raftManager" ->
           part.with(
                   "client",
@@ -44,6 +49,7 @@ record BrokerParts(Broker broker, KafkaConfig config, MetadataView metadata) {
                           .with("leaderAndEpoch", this::quorumLeader)
                           .build())
               .build();
+      case "lifecycleManager" -> part.with("initialUnfenceFuture", broker::readiness).build();
       case "socketServer" ->
           part.with("boundPort", (args, returns) -> broker.port((ListenerName) args[0]))
               .with("config", () -> config)
@@ -167,7 +173,12 @@ record BrokerParts(Broker broker, KafkaConfig config, MetadataView metadata) {
                     .with("dir", () -> directory)
                     .with("parentDir", directory::getParent)
                     .with("logEndOffset", () -> LogFiles.endOffset(directory.toPath()))
-                    .with("logStartOffset", () -> LogFiles.startOffset(directory.toPath()))
+                    .with(
+                        "localLogStartOffset", () -> LogFiles.localStartOffset(directory.toPath()))
+                    .with("numberOfSegments", () -> LogFiles.segments(directory.toPath()).size())
+                    .with(
+                        "logStartOffset",
+                        () -> broker.gauge(LOG_START.formatted(id.topic(), id.partition())))
                     .build());
   }
 

@@ -24,8 +24,6 @@ public final class BrokerProcess {
   // Success, a reported error, and two codes for a stop signal during the start.
   private static final Set<Integer> ORDERLY_EXITS = Set.of(0, 1, 130, 143);
   private static final int STOP_SECONDS = 120;
-  private static final Pattern APPLIED =
-      Pattern.compile("(?m)^\\w+_last_applied_record_offset (\\S+)");
 
   private final int httpPort = BrokerSettings.unusedPort();
   private final String token = UUID.randomUUID().toString();
@@ -106,8 +104,8 @@ public final class BrokerProcess {
     return Reflection.unchecked(() -> Files.readString(log));
   }
 
-  /** Returns the offset of the last metadata record in effect, or -1 if the broker is not ready. */
-  long appliedMetadataOffset() {
+  /** Returns the value of a series in /metrics, or -1 if the broker does not serve it yet. */
+  long gauge(String series) {
     try (Socket socket = new Socket("127.0.0.1", httpPort)) {
       String request =
           "GET /metrics HTTP/1.1\r\nHost: 127.0.0.1:%d\r\nAuthorization: Bearer %s\r\nConnection: close\r\n\r\n";
@@ -115,8 +113,8 @@ public final class BrokerProcess {
           .getOutputStream()
           .write(request.formatted(httpPort, token).getBytes(StandardCharsets.UTF_8));
       Matcher found =
-          APPLIED.matcher(
-              new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8));
+          Pattern.compile("(?m)^" + Pattern.quote(series) + " (\\S+)")
+              .matcher(new String(socket.getInputStream().readAllBytes(), StandardCharsets.UTF_8));
       return found.find() ? Long.parseLong(found.group(1)) : -1;
     } catch (IOException e) {
       return -1;

@@ -5,10 +5,10 @@ import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Collection;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
+import java.util.TreeMap;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -26,13 +26,17 @@ final class BrokerSettings {
   final Properties values = new Properties();
 
   /** The port that clients use, by listener name. */
-  final Map<String, Integer> ports = new LinkedHashMap<>();
+  final Map<String, Integer> ports = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
 
   BrokerSettings(SharedServer server) throws Exception {
     KafkaConfig config = server.brokerConfig();
     KafkaConfig controller = Topology.replacedController();
     config.originals().forEach((key, value) -> values.put(key, text(value)));
-    replaceNoOpPlugins();
+    replaceTestPlugins();
+    // These tests send all their requests within one interval. The default second is too short.
+    if (Worker.currentTest.contains(".ConsumerProtocolMigrationTest#testOnlineMigration")) {
+      values.putIfAbsent("group.consumer.assignment.interval.ms", "15000");
+    }
     boolean combined = config.getList("process.roles").contains("controller");
     if (!combined && controller != null) {
       addControllerRole(config, controller);
@@ -63,14 +67,18 @@ final class BrokerSettings {
     return 12000 + PORTS_USED.getAndIncrement() % 20000;
   }
 
-  /** Where a test saves work with a plugin that stores nothing, Cordwood uses its real store. */
-  private void replaceNoOpPlugins() throws IOException {
+  /** Gives Cordwood a real store where a plugin of the test would keep nothing for good. */
+  private void replaceTestPlugins() throws IOException {
     if (values.getProperty("group.share.persister.class.name", "unset").matches("|.*NoOp.*")) {
       for (String key : List.of("replication.factor", "min.isr", "num.partitions")) {
         values.putIfAbsent("share.coordinator.state.topic." + key, "1");
       }
     }
     String plugins = "org.apache.kafka.server.log.remote.storage.";
+    if (values.containsValue(plugins + "LocalTieredStorage")) {
+      String prefix = values.getProperty("remote.log.storage.manager.impl.prefix", "rsm.config.");
+      values.putIfAbsent(prefix + "dir", Files.createTempDirectory("remote").toString());
+    }
     if (values.remove(
         "remote.log.storage.manager.class.name", plugins + "NoOpRemoteStorageManager")) {
       values.remove(

@@ -25,7 +25,7 @@ import org.junit.platform.commons.support.HierarchyTraversalMode;
 public final class Discovery {
   private static final Pattern HARNESS =
       Pattern.compile(
-          "kafka/server/QuorumTestHarness|common/test/(api/ClusterTe|KafkaClusterTestKit)|EmbeddedKafkaCluster");
+          "kafka/(server/Quorum|api/Integration)TestHarness|common/test/(api/ClusterTe|KafkaClusterTestKit)|EmbeddedKafkaCluster");
 
   private final Map<String, String> superclasses = new TreeMap<>();
   private final Set<String> harnessUsers = new HashSet<>();
@@ -68,6 +68,7 @@ public final class Discovery {
         superclasses.put(file.getName(), file.getSuperclass());
         if (HARNESS.matcher(new String(bytes, StandardCharsets.ISO_8859_1)).find()) {
           harnessUsers.add(file.getName());
+          harnessUsers.add(file.getName().split("\\$")[0]);
         }
       }
     }

@@ -32,25 +32,14 @@ final class LogFiles {
     this.directory = directory;
   }
 
-  /** Cordwood checkpoints the log start offset before it responds to DeleteRecords. */
-  static long startOffset(Path directory) throws IOException {
-    long start = segments(directory).stream().mapToLong(LogFiles::baseOffset).min().orElse(0);
-    Path checkpoint = directory.resolveSibling("log-start-offset-checkpoint");
-    if (Files.exists(checkpoint)) {
-      for (String line : Files.readAllLines(checkpoint)) {
-        String[] fields = line.split(" ");
-        if (fields.length == 3 && directory.endsWith(fields[0] + "-" + fields[1])) {
-          return Math.max(start, Long.parseLong(fields[2]));
-        }
-      }
-    }
-    return start;
+  static long localStartOffset(Path directory) throws IOException {
+    return segments(directory).stream().mapToLong(LogFiles::baseOffset).min().orElse(0);
   }
 
   static long endOffset(Path directory) throws IOException {
     List<Entry> entries = new LogFiles(directory).readNew();
     return entries.isEmpty()
-        ? startOffset(directory)
+        ? localStartOffset(directory)
         : entries.get(entries.size() - 1).offset() + 1;
   }
 
@@ -69,7 +58,7 @@ final class LogFiles {
     return entries;
   }
 
-  private static List<Path> segments(Path directory) throws IOException {
+  static List<Path> segments(Path directory) throws IOException {
     try (Stream<Path> files = Files.list(directory)) {
       return files.filter(file -> file.toString().endsWith(".log")).sorted().toList();
     }

@@ -62,6 +62,8 @@ public final class Patches {
     }
     method("kafka.server.KafkaConfig", "nonInternalValues")
         .insertAfter("$_ = adapter.BrokerProcess.withAddedKeys($0, $_);");
+    // A StandIn is a subclass, so this class must not be final.
+    edit("org.apache.kafka.raft.KafkaRaftClient").setModifiers(javassist.Modifier.PUBLIC);
     for (String name : List.of("loader", "raftManager")) {
       method("kafka.server.SharedServer", name)
           .insertBefore(

@@ -25,6 +25,8 @@ public final class Worker implements TestExecutionListener {
   /** One invocation of a test method. The error is empty if it has passed. */
   public record Run(String title, String error, int brokers, boolean single, boolean crashed) {}
 
+  static volatile String currentTest;
+
   private final List<Run> runs = new ArrayList<>();
 
   private Worker() {}
@@ -37,6 +39,7 @@ public final class Worker implements TestExecutionListener {
     Launcher launcher = LauncherFactory.create();
     ObjectMapper json = new ObjectMapper();
     for (String line = requests.readLine(); line != null; line = requests.readLine()) {
+      currentTest = line;
       Topology.beginMethod();
       List<Run> runs = run(launcher, line);
       if (Topology.isControllerNeeded() && runs.stream().noneMatch(Run::crashed)) {
