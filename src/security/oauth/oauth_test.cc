@@ -251,6 +251,11 @@ TEST_F(OAuth, ACallerThatMayNotBlockGetsTokensFromTheBackground) {
   EXPECT_TRUE(wait_for_user("second"));
 }
 
+TEST_F(OAuth, AnEntryWithoutOptionsFailsOnlyWhenItLogsIn) {
+  const std::shared_ptr<SaslLogin> login = open_oauthbearer_login({}, {}, environment).value();
+  EXPECT_THAT(login->begin(MayBlock::no).error().what, HasSubstr("unsecuredLoginStringClaim_sub"));
+}
+
 TEST_F(OAuth, BothSidesCompleteALoginAndAFailure) {
   const OAuthOptions client_options = {{"unsecuredLoginStringClaim_sub", "a\"b"},
                                        {"unsecuredLoginLifetimeSeconds", "60"}};
@@ -284,7 +289,8 @@ TEST_F(OAuth, ClientErrorsNameTheSetting) {
   EXPECT_THAT(error_with({{std::string(kAllowedUrlsKey), "http://127.0.0.1/"}}), HasSubstr("is not listed in"));
   EXPECT_THAT(error_with({{"sasl.oauthbearer.jwt.retriever.class", "my.Own"}}), HasSubstr("my.Own"));
   EXPECT_THAT(error_with({{"sasl.login.refresh.window.factor", "2"}}), HasSubstr("from 0.5 to 1"));
-  EXPECT_THAT(error_with({{"sasl.login.callback.handler.class", ""}}), HasSubstr("unsecuredLoginStringClaim_sub"));
+  EXPECT_THAT(error_with({{"sasl.login.callback.handler.class", ""}}, {{"clientId", "a"}}),
+              HasSubstr("unsecuredLoginStringClaim_sub"));
 }
 
 TEST_F(OAuth, AnAssertionNeedsAKeyThatFits) {

@@ -77,9 +77,14 @@ Result<TokenSource> open_unsecured_source(const OAuthOptions& options, const Clo
   const std::int64_t lifetime = TRY(number_option(options, "unsecuredLoginLifetimeSeconds", 3600));
   const Json given = TRY(unsecured_claims(options));
   if (java_trimmed(given[source.subject_claim].text().value_or("")).empty()) {
-    return option_error("unsecuredLoginStringClaim_" + source.subject_claim,
-                        fmt::format("an unsecured token needs it. To get tokens from an identity provider, set {}={}{}",
-                                    kLoginHandlerKey, kOAuthPackage, kProviderLogin));
+    Error error =
+        option_error("unsecuredLoginStringClaim_" + source.subject_claim,
+                     fmt::format("an unsecured token needs it. To get tokens from an identity provider, set {}={}{}",
+                                 kLoginHandlerKey, kOAuthPackage, kProviderLogin));
+    if (!options.empty()) return error;
+    // As in Kafka, an entry without options suits a listener that only validates tokens. Only a login fails.
+    source.fetch = [error](const std::stop_token& /*stop*/) -> Result<std::string> { return error; };
+    return source;
   }
   source.fetch = [given, lifetime, &clock](const std::stop_token& /*stop*/) -> Result<std::string> {
     // Whole seconds keep "iat" from lying ahead of a server whose clock is slightly behind.
