@@ -203,7 +203,8 @@ void check_controller_was_handed_over(const metadata::LoadedMetadata& loaded, co
        fmt::format("{}: node {} is the only controller of this metadata log, so no other controller knows its topics",
                    loaded.directory, us),
        "To run it as a single node, remove process.roles=broker. To grow it into a cluster, first hand the "
-       "controller's role over as docs/guide/cluster.md describes.",
+       "controller's role over as docs/guide/cluster.md describes. If Kafka already runs this controller on another "
+       "log, do neither, and move this log out of the directory.",
        Errc::invalid});
 }
 

@@ -12,6 +12,7 @@
 #include "broker/metadata/log/log_walk.h"
 #include "broker/metadata/log/metadata_batch.h"
 #include "broker/metadata/log/metadata_log.h"
+#include "broker/metadata/observer/copy_mark.h"
 
 namespace cordwood::broker::preflight {
 namespace {
@@ -70,11 +71,11 @@ StoredVoters read_stored_voters(io::FileSystem& fs, const io::Path& log) {
 void reject_voters_log(io::FileSystem& fs, const io::Path& metadata_dir, const storage::MetaProperties& meta,
                        Findings& findings) {
   const io::Path log = io::join(metadata_dir, kMetadataPartition);
-  const Result<std::optional<metadata::QuorumState>> stored = metadata::read_quorum_state(fs, log);
-  const metadata::QuorumState state = stored ? stored->value_or(metadata::QuorumState()) : metadata::QuorumState();
-  if (state.is_brokers_copy) return;
+  if (metadata::is_marked_as_copy(fs, log)) return;
   StoredVoters voters = read_stored_voters(fs, log);
-  voters.static_quorum.insert(voters.static_quorum.end(), state.voters.begin(), state.voters.end());
+  if (const auto state = metadata::read_quorum_state(fs, log); state && *state) {
+    voters.static_quorum.insert(voters.static_quorum.end(), (*state)->voters.begin(), (*state)->voters.end());
+  }
   if (!voters.include(meta)) return;
   findings.push_back(
       {Impact::stops_broker, "voter_log", log,

@@ -1,7 +1,7 @@
 // Keeps a cluster member from using a voter's metadata log as its copy.
 //
 // The quorum relies on that log and on the vote beside it. A broker would overwrite the vote, and would drop the log if
-// it were corrupt. A log is a voter's if its latest readable list of voters has this node, unless quorum-state marks it
+// it were corrupt. A log is a voter's if its latest readable list of voters has this node, unless it is marked
 // as a broker's copy. Thread safety: the function only reads.
 #pragma once
 

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "broker/metadata/log/metadata_batch.h"
 #include "broker/metadata/log/metadata_log.h"
+#include "broker/preflight/metadata_check.h"
 #include "io/memory_file_system.h"
 
 namespace cordwood::broker::preflight::voter_log_test {
@@ -81,6 +82,17 @@ TEST_F(VoterLog, ABrokersCopyMayNameItsNodeAsAVoter) {
     metadata::write_quorum_state(fs_, kLog, {.version = version, .is_brokers_copy = true}).value();
     EXPECT_FALSE(is_rejected());
   }
+}
+
+TEST_F(VoterLog, ACopyStaysOneWithoutItsQuorumStateButNotOnceKafkaHasRunOnIt) {
+  append(metadata::to_record(voters({1})));
+  io::write_file_atomically(fs_, io::join(kLog, "applied-position"), as_bytes("")).value();
+  io::write_file_atomically(fs_, io::join(kLog, metadata::kQuorumStateFile), as_bytes("")).value();
+  EXPECT_FALSE(is_rejected());
+  MemoryLogger logger;
+  EXPECT_TRUE(is_observers_copy(metadata::load_metadata(fs_, "/data", logger).value(), NodeId{1}));
+  metadata::write_quorum_state(fs_, kLog, {}).value();
+  EXPECT_TRUE(is_rejected());
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "broker/metadata/apply.h"
 #include "broker/metadata/log/metadata_log.h"
+#include "broker/metadata/observer/copy_mark.h"
 
 namespace cordwood::broker::metadata {
 namespace {
@@ -128,6 +129,9 @@ Result<LoadedMetadata> load_metadata(io::FileSystem& fs, const io::Path& log_dir
                                               loaded.walk.end)};
     }
     loaded.quorum_state = TRY(read_quorum_state_if_intact(fs, loaded.directory, logger));
+    if (!loaded.quorum_state && is_marked_as_copy(fs, loaded.directory)) {
+      loaded.quorum_state = QuorumState{.is_brokers_copy = true};
+    }
   }
   loaded.epoch = std::max(loaded.walk.last_epoch, loaded.image.epoch);
   if (loaded.quorum_state) loaded.epoch = std::max(loaded.epoch, loaded.quorum_state->leader_epoch);
