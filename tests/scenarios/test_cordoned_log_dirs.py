@@ -1,4 +1,4 @@
-"""cordoned.log.dirs (KIP-1066). The long cases run the same steps on Apache Kafka."""
+"""How cordons (KIP-1066) and requests steer new replicas. The long cases run the same steps on Apache Kafka."""
 
 import harness
 import pytest
@@ -7,6 +7,8 @@ from broker_process import BrokerProcess
 from cluster_requests import Connection
 
 KEY = "cordoned.log.dirs"
+THREE_BROKERS = ["--brokers", "3", "--port", "0", "--log-format", "json", "--override", "cordwood.inspector.listener="]
+UNKNOWN_TOPIC_OR_PARTITION = 3
 INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT, INVALID_CONFIG, INVALID_REQUEST = 38, 39, 40, 42
 
 
@@ -97,6 +99,27 @@ def test_a_cordoned_broker_gets_no_partition_until_it_is_uncordoned(node, wait_u
         wait_until(lambda: placement_error(client) == 0, "the end of the cordon")
 
 
+def test_a_new_replica_goes_where_it_was_requested_in_advance(node, disks, wait_until):
+    with connect(node.port) as client:
+        for index in range(4):
+            assert wire.alter_log_dir(client, "t", index, str(disks[1])) == UNKNOWN_TOPIC_OR_PARTITION
+        wire.create_topic(client, "t", 4)
+        wait_until(lambda: all(wire.is_served(client, "t", index) for index in range(4)), "the partitions")
+    assert len(list(disks[1].glob("t-*"))) == 4
+
+
+def test_the_metadata_names_the_requested_directory(start_broker, disks):
+    """Otherwise a partition would start empty on the other disk if its own were missing."""
+    broker = start_broker(*disks)
+    with connect(broker.port) as client:
+        for index in range(4):
+            wire.alter_log_dir(client, "t", index, str(disks[1]))
+        wire.create_topic(client, "t", 4)
+    broker.stop()
+    start_broker(disks[0]).stop()
+    assert not list(disks[0].glob("t-*"))
+
+
 def test_a_static_value_applies_as_far_as_the_feature_level_allows(start_broker, disks):
     with pytest.raises(harness.TestFailure, match="Missing entries : /elsewhere"):
         start_broker(*disks, settings={KEY: "/elsewhere"})
@@ -114,11 +137,15 @@ def test_a_static_value_applies_as_far_as_the_feature_level_allows(start_broker,
         assert placement_error(client) == INVALID_REPLICATION_FACTOR
 
 
-def test_a_cordoned_directory_can_be_removed(start_broker, disks):
+def test_a_cordoned_directory_can_be_respelled_or_removed(start_broker, disks):
     broker = start_broker(*disks)
     upgrade(broker.address())
     with connect(broker.port) as client:
         assert cordon(client, disks[1])[0] == 0
+    broker.stop()
+    broker = start_broker(disks[0], f"{disks[1]}/")
+    with connect(broker.port) as client:
+        assert cordoned(client) == [False, True]
     broker.stop()
     with connect(start_broker(disks[0]).port) as client:
         wire.create_topic(client, "t")
@@ -126,9 +153,15 @@ def test_a_cordoned_directory_can_be_removed(start_broker, disks):
         assert cordon(client, None)[0] == 0
 
 
+def test_a_member_avoids_its_cordoned_directory(tmp_path, disks, wait_until):
+    settings = [f"--override=log.dirs={disks[0]},{disks[1]}", f"--broker-override=2:{KEY}={disks[0]}"]
+    with BrokerProcess(tmp_path, *THREE_BROKERS, *settings, "--topic=t:4"):
+        wait_until(lambda: len(list(tmp_path.glob("[ab]/broker-?/t-*"))) == 12, "the replicas")
+        assert [len(list(disks[0].glob(f"broker-{broker}/t-*"))) for broker in (1, 2, 3)] == [2, 0, 2]
+
+
 def test_a_cluster_places_no_replica_on_a_cordoned_broker(tmp_path, wait_until):
-    options = ["--brokers", "3", "--port", "0", "--log-format", "json", "--override", "cordwood.inspector.listener="]
-    with BrokerProcess(tmp_path, *options) as cluster:
+    with BrokerProcess(tmp_path, *THREE_BROKERS) as cluster:
         address = cluster.ready["bootstrap_servers"].split(",")[0]
         upgrade(address)
         with connect(int(address.split(":")[1])) as client:

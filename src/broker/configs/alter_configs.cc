@@ -179,7 +179,8 @@ Refusal validate_broker(const Config& config, const Image& image, const Resource
   for (const auto& [name, value] : after) {
     if (const auto old = before.find(name); old != before.end() && old->second == value) {
       const BrokerKey* key = find_broker_key(name);
-      if (key != nullptr && !read_config_value(*key, value)) checked.erase(name);
+      const bool is_invalid = key != nullptr && !read_config_value(*key, value);
+      if (is_invalid && std::ranges::count(resource.changes, name, &ConfigChange::name) == 0) checked.erase(name);
       continue;
     }
     const Result<void> plain = reject_dynamic_placeholder(name, value);

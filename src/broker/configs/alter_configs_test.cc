@@ -175,6 +175,7 @@ TEST(IncrementalAlterConfigs, AnInvalidStoredValueBlocksNoOtherChange) {
   image.configs[{ResourceType::broker, "1"}] = {{"leader.replication.throttled.rate", "10MB"}, {"cordoned.log.dirs", "x"}};
   EXPECT_EQ(incremental(image, kBroker, "1", {{"log.retention.ms", kSet, "5"}}), "0 - [log.retention.ms=5]");
   EXPECT_EQ(incremental(image, kBroker, "1", {{"cordoned.log.dirs", kDelete, kNull}}), "0 - [-cordoned.log.dirs]");
+  EXPECT_TRUE(incremental(image, kBroker, "1", {{"leader.replication.throttled.rate", kSet, "10MB"}}).starts_with("42 "));
 }
 
 TEST(IncrementalAlterConfigs, StartsFromWhatIsSet) {

@@ -12,6 +12,7 @@
 #include "broker/authorizer.h"
 #include "broker/broker.h"
 #include "broker/handlers/api_table.h"
+#include "broker/metadata/topic_name.h"
 #include "broker/replication/partition_locator.h"
 #include "broker/replication/repair/replica_healer.h"
 #include "protocol/messages/alter_replica_log_dirs.h"
@@ -44,6 +45,8 @@ ErrorCode move(Broker& broker, const std::string& path, const TopicPartition& na
   }
   const Located located = broker.locator().locate(name.topic, name.partition);
   if (!located.partition) {
+    // A reassignment may name the directory before the replica exists (KIP-113).
+    if (!metadata::topic_name_fault(name.topic)) broker.logs().request_directory(name, index);
     // Another broker has it.
     if (located.error == ErrorCode::NOT_LEADER_OR_FOLLOWER) return ErrorCode::REPLICA_NOT_AVAILABLE;
     return located.error;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <utility>
@@ -70,7 +71,21 @@ void SingleNode::apply(const metadata::ImageChange& change) {
   if (partitions_follow_) apply_to_partitions(change);
   if (!coordinators_follow_) return;
   apply_to_coordinators(change);
+  record_directories_of_new_logs(change);
   record_cordoned_directories(*change.after);
+}
+
+// A log is created in another directory than the controller's choice if a client has requested that, or if a disk is
+// full.
+void SingleNode::record_directories_of_new_logs(const metadata::ImageChange& change) {
+  for (const auto& [id, topic] : change.delta.topics) {
+    for (const auto& [index, state] : topic.partitions) {
+      const TopicPartition partition{topic.name, index};
+      if (!state || change.before.partition(partition) != nullptr) continue;
+      const std::optional<Uuid> actual = broker().logs().directory_of(partition);
+      if (actual && std::ranges::count(state->directories, *actual) == 0) controller_->log_moved(partition, *actual);
+    }
+  }
 }
 
 // Does what a member's heartbeat does. The change is queued before the client that altered the setting gets a response.

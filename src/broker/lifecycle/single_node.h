@@ -36,6 +36,7 @@ class SingleNode final : public Role {
  private:
   explicit SingleNode(Broker& broker);
   void apply(const metadata::ImageChange& change);
+  void record_directories_of_new_logs(const metadata::ImageChange& change);
   void record_cordoned_directories(const metadata::Image& published);
   Result<void> load_logs(Broker::StartOptions options);
   void log_loaded_late(const TopicPartition& partition);

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/configs/log/cordoned_dirs.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/topic_creation.h"
 
@@ -107,7 +108,9 @@ void TopicCreator::warn(const std::string& name, const metadata::Refusal& error)
     }
     if (warned_.size() >= kMaxAutoCreationWarnings || !warned_.insert(name).second) return;
   }
-  const bool needs_followers = error.code == ErrorCode::INVALID_REPLICATION_FACTOR && !role_.has_followers();
+  const bool is_cordoned = configs::cordoned_log_dirs(env_.config, *env_.image()) == env_.config.log_dirs;
+  const bool needs_followers =
+      error.code == ErrorCode::INVALID_REPLICATION_FACTOR && !role_.has_followers() && !is_cordoned;
   env_.logger.warn("Cannot create topic {}: {}{}", name,
                    error.message.value_or(std::string(protocol::name_of(error.code))),
                    needs_followers ? replication_advice(name) : "");

@@ -11,6 +11,7 @@
 #include "base/log.h"
 #include "base/text/strings.h"
 #include "broker/configs/cluster_settings.h"
+#include "broker/configs/log/cordoned_dirs.h"
 #include "broker/configs/security/security_settings.h"
 #include "broker/configs/tiering/plugin_settings.h"
 #include "storage/directory_files.h"
@@ -126,6 +127,14 @@ void add_inter_broker_listener(broker::Config& member, const broker::ListenerAdd
   member.inter_broker_listener_name = listener.name;
 }
 
+// The setting names entries of the cluster's log.dirs, in each of which the broker has a folder.
+void cordon_own_folders(broker::Config& member, const std::string& folder) {
+  std::vector<std::string> cordoned = broker::configs::cordoned_log_dirs(member, {});
+  if (cordoned.empty()) return;
+  for (std::string& directory : cordoned) directory = io::join(directory, folder);
+  member.given[broker::configs::kCordonedLogDirsKey] = fmt::format("{}", fmt::join(cordoned, ","));
+}
+
 // DescribeConfigs shows Config::given.
 void record_identity(broker::Config& config, const char* role) {
   for (const char* key : {"broker.id", "log.dir", "metadata.log.dir", "controller.quorum.voters"})
@@ -199,6 +208,7 @@ broker::Config member_config(broker::Config base, NodeId id, const broker::Contr
   base.controllers = {controller};
   base.cluster_id = cluster_id;
   const std::string folder = broker_folder(id.value);
+  cordon_own_folders(base, folder);
   for (std::string& directory : base.log_dirs) directory = io::join(directory, folder);
   if (!base.metadata_log_dir.empty()) base.metadata_log_dir = io::join(base.metadata_log_dir, folder);
 

@@ -289,6 +289,10 @@ std::vector<Uuid> LogManager::cordoned_directories() const {
   return ids;
 }
 
+void LogManager::request_directory(const TopicPartition& partition, std::size_t directory) {
+  impl_->provisioner.request_directory(partition, directory);
+}
+
 void LogManager::set_producer_expiration(DurationMs expiration) {
   impl_->producers.set_expiration(expiration);
 }

@@ -157,6 +157,9 @@ class LogManager {
   void set_cordoned_directories(const std::vector<io::Path>& paths);
   // Their ids, in the order of log.dirs. A directory that could not be read at the start has none.
   std::vector<Uuid> cordoned_directories() const;
+  // Makes get_or_create() prefer the directory with this index, the next time that it creates this partition's log.
+  // Up to 10,000 such requests are kept, in memory. May wait for the disk.
+  void request_directory(const TopicPartition& partition, std::size_t directory);
 
   // --- moves between log directories (log_mover.h has their pace) ---
   // The log goes on in the directory with the index `to`, of which `copy` has nearly all; its checkpoints and the

@@ -49,7 +49,7 @@ Result<std::shared_ptr<PartitionLog>> LogProvisioner::create(const NewLog& reque
   TRY(deps_.checkpoints.purge_stale_entries(partition));
   TRY(delete_half_created(partition));
   Error last_error{Errc::closed, "every log directory is offline"};
-  for (const std::size_t directory : rank_directories(request.preferred_directory)) {
+  for (const std::size_t directory : rank_directories(preferred_directory(request))) {
     // Opening the log would create a vanished directory again, empty.
     if (deps_.directories.check_vanished(directory)) continue;
     // An earlier log with this name may have left an entry in the cleaner's checkpoint.
@@ -60,6 +60,7 @@ Result<std::shared_ptr<PartitionLog>> LogProvisioner::create(const NewLog& reque
     if (existed && *existed) TRY(check_owner(request, path));
     Result<std::shared_ptr<PartitionLog>> log = open_new_log(request, path);
     if (log) {
+      requested_directories_.erase(partition);
       const RegisteredLog entry{*log, directory};
       deps_.watcher.watch(entry);
       if (deps_.registry.add(entry)) return log;
@@ -110,6 +111,22 @@ Result<std::shared_ptr<PartitionLog>> LogProvisioner::open_new_log(const NewLog&
   if (request.faults != nullptr) log->integrity().set_health(*request.faults);
   TRY(log->set_topic_id(request.topic_id));
   return log;
+}
+
+void LogProvisioner::request_directory(const TopicPartition& partition, std::size_t directory) {
+  constexpr std::size_t kMaxRequestedDirectories = 10'000;
+  const MutexLock lock(mu_);
+  if (requested_directories_.size() >= kMaxRequestedDirectories)
+    requested_directories_.erase(requested_directories_.begin());
+  requested_directories_[partition] = directory;
+}
+
+std::optional<Uuid> LogProvisioner::preferred_directory(const NewLog& request) const {
+  const auto requested = requested_directories_.find(request.partition);
+  if (requested == requested_directories_.end() || deps_.directories.is_cordoned(requested->second)) {
+    return request.preferred_directory;
+  }
+  return deps_.directories.id(requested->second);
 }
 
 std::vector<std::size_t> LogProvisioner::rank_directories(std::optional<Uuid> preferred) const {

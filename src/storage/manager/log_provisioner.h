@@ -51,8 +51,9 @@ class LogProvisioner {
   LogProvisioner(LogEnvironment environment, Dependencies dependencies)
       : env_(std::move(environment)), deps_(dependencies) {}
 
-  // These three behave as the methods of LogManager with the same names.
+  // These behave as the methods of LogManager with the same names.
   Result<std::shared_ptr<PartitionLog>> get_or_create(const NewLog& request);
+  void request_directory(const TopicPartition& partition, std::size_t directory);
   Result<void> remove(const TopicPartition& partition);
   Result<void> relocate(const TopicPartition& partition, std::size_t to, LogCopy& copy);
 
@@ -75,6 +76,7 @@ class LogProvisioner {
   // Fails if the existing directory `path` holds a log of another topic.
   Result<void> check_owner(const NewLog& request, const io::Path& path) const;
   Result<std::shared_ptr<PartitionLog>> open_new_log(const NewLog& request, const io::Path& path);
+  std::optional<Uuid> preferred_directory(const NewLog& request) const REQUIRES(mu_);
   // Returns the online directories, best first.
   std::vector<std::size_t> rank_directories(std::optional<Uuid> preferred) const;
   Result<void> delete_half_created(const TopicPartition& partition) REQUIRES(mu_);
@@ -93,6 +95,7 @@ class LogProvisioner {
   Mutex mu_;
   // The partition directories without records that failed attempts to create or delete a log have left behind.
   std::multimap<TopicPartition, io::Path> half_created_ GUARDED_BY(mu_);
+  std::map<TopicPartition, std::size_t> requested_directories_ GUARDED_BY(mu_);
 };
 
 }  // namespace cordwood::storage

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <filesystem>
 
 #include "broker/configs/broker_configs.h"
 
@@ -12,13 +13,20 @@ namespace {
 
 constexpr std::string_view kAllLogDirs = "*";
 
+std::filesystem::path normalized_log_dir(const std::string& path) {
+  return std::filesystem::path(path + "/").lexically_normal();
+}
+
 }  // namespace
 
 std::vector<std::string> cordoned_log_dirs(const Config& config, const metadata::Image& image) {
   const ConfigValue value = effective_broker_value(config, image, kCordonedLogDirsKey).value_or(ConfigValue{});
   std::vector<std::string> cordoned = config.log_dirs;
   if (std::ranges::count(value.items, kAllLogDirs) > 0) return cordoned;
-  std::erase_if(cordoned, [&](const std::string& path) { return std::ranges::count(value.items, path) == 0; });
+  // The spelling in log.dirs may have changed since the value was stored.
+  std::erase_if(cordoned, [&](const std::string& path) {
+    return std::ranges::count(value.items, normalized_log_dir(path), normalized_log_dir) == 0;
+  });
   return cordoned;
 }
 
