@@ -10,7 +10,6 @@
 #include <gtest/gtest.h>
 
 #include <cerrno>
-#include <chrono>
 #include <cstdint>
 #include <cstdlib>
 #include <deque>
@@ -20,6 +19,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/clock.h"
 #include "base/source_path_testing.h"
 
 namespace cordwood {
@@ -49,7 +49,7 @@ class Seeds {
       current_ = listed_.front();
       listed_.pop_front();
     } else {
-      const auto now = std::chrono::steady_clock::now();
+      const MonotonicNs now = SystemClock().monotonic();
       if (!next_new_ || (started_ && now - *started_ >= budget_)) return false;
       if (!started_) started_ = now;
       current_ = (*next_new_)++;
@@ -76,7 +76,7 @@ class Seeds {
       std::string row_name;
       double seconds = 0;
       if (!(row >> row_name >> seconds) || row_name != name) continue;
-      budget_ = std::chrono::duration<double>(seconds * budget_factor());
+      budget_ = to_ns(DurationMs{static_cast<std::int64_t>(1000 * seconds * budget_factor())});
       for (std::uint64_t seed = 0; row >> seed;) listed_.push_back(seed);
       return;
     }
@@ -85,8 +85,8 @@ class Seeds {
 
   std::deque<std::uint64_t> listed_;  // the remaining fixed seeds, or those that once failed
   std::optional<std::uint64_t> next_new_;
-  std::chrono::duration<double> budget_{0};
-  std::optional<std::chrono::steady_clock::time_point> started_;  // at the first new seed
+  DurationNs budget_{0};
+  std::optional<MonotonicNs> started_;  // at the first new seed
   std::uint64_t current_ = 0;
   std::optional<testing::ScopedTrace> trace_;
 };
