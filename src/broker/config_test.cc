@@ -137,7 +137,11 @@ TEST(Config, EveryKeyThatIsActedOnIsReadSomewhere) {
       "security.inter.broker.protocol", "replica.selector.class", "authorizer.class.name", "super.users",
       "allow.everyone.if.no.acl.found", "principal.builder.class", "max.connection.creation.rate",
       "connections.max.reauth.ms", "connection.failed.authentication.delay.ms", "cordwood.sasl.jaas.file",
-      "java.security.auth.login.config", "cordwood.inspector.metrics.token", "cordwood.client.metrics.log"};
+      "java.security.auth.login.config", "cordwood.inspector.metrics.token", "cordwood.client.metrics.log",
+      "socket.send.buffer.bytes", "socket.receive.buffer.bytes", "socket.listen.backlog.size",
+      "replica.socket.receive.buffer.bytes", "unclean.leader.election.interval.ms", "offsets.topic.compression.codec",
+      "cordoned.log.dirs", "leader.replication.throttled.rate", "follower.replication.throttled.rate",
+      "replica.alter.log.dirs.io.max.bytes.per.second"};
   // The parts of broker/security/, node/http/http_settings.cc and the inspector's decoder read these from Config::given.
   const std::string_view security_prefixes[] = {
       "ssl.", "sasl.", "delegation.token.", "quota.window.", "controller.quota.window.", "org.apache.kafka.sasl.",
