@@ -314,7 +314,11 @@ TEST(ClientThrottling, IsNoTimeoutOfABlockedWrite) {
   ByteVector request = header.take_bytes();
   request.resize(16 * MiB);
   EXPECT_TRUE(connection.send_frame(request));
-  EXPECT_EQ(connection.receive<protocol::HeartbeatResponse>(4).value()->throttle_time_ms, 60'000);
+  // Closing a socket with unread responses would discard the end of the request.
+  connection.set_timeout(kGenerousTimeout);
+  for (int i = 0; i < kHeartbeats; ++i) {
+    EXPECT_EQ(connection.receive<protocol::HeartbeatResponse>(4).value()->throttle_time_ms, 60'000);
+  }
 }
 
 }  // namespace

@@ -385,6 +385,8 @@ def test_a_restored_copy_deletes_only_its_own_objects(node, cordwood, action):
             node.topic.delete()
         elif action == "expire":
             node.topic.change({"retention.ms": 1})
+            # Retention also rolls the active segment, which may be uploaded after the others have expired.
+            node.topic.wait_for_offset(tiered.EARLIEST, node.topic.written[-1].offset + 1)
         else:
             node.topic.change({"remote.storage.enable": "false", "remote.log.delete.on.disable": "true"})
         node.topic.wait_for(
