@@ -71,7 +71,7 @@ def main():
         check(tool("explain", "retention", data, "old").count(" is due for deletion: ") >= 2, "retention explains nothing")
         tool("reindex", data)
         tool("roll", data, "compacted", "plain")
-        compacted = json.loads(tool("compact", data, "compacted", "--json", "--force"))
+        compacted = json.loads(tool("compact", data, "compacted", "--json", "--force", "--config", os.devnull))
         check(compacted["cleaned"], f"not compacted: {compacted}")
         check(tool("retain", data, "old") != "", "retention took nothing")
         extract = os.path.join(folder, "extract")

@@ -104,7 +104,7 @@ def main():
             produce(broker, "states", [(f"k{i % 3}", f"w{i}") for i in range(30)])
             tool("roll", "--inspector", url, "states")
         # Not dirty enough, and forced: the same on the stopped directory.
-        out = tool("compact", os.path.join(folder, "data"), "--force", "states")
+        out = tool("compact", os.path.join(folder, "data"), "--force", "states", "--config", os.devnull)
         check(out.startswith("states-0: compacted up to offset 60, keeping 3 of 33 records"), f"compact of a directory: {out}")
         closed = {"cordwood.inspector.listener": "127.0.0.1:0", "cordwood.inspector.token": "a-secret-of-sixteen-letters"}
         with harness.Cordwood(folder, overrides=closed, name="closed") as broker:

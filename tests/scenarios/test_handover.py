@@ -232,7 +232,7 @@ def run_cordwood_and_hand_back(driver, start_broker, cordwood, wait_until):
         count = ("find", kafka.data, "__consumer_offsets", "--count")
         records_before = int(cordwood(*count).stdout)
         cordwood("roll", directories)
-        cordwood("compact", directories, "--force")
+        cordwood("compact", directories, "--force", "--config", "/dev/null")
         if "open-transaction" not in kafka.features:  # As in Kafka, an open transaction holds up compaction.
             assert int(cordwood(*count).stdout) < records_before, "compaction removed nothing"
 

@@ -17,6 +17,7 @@
 #include "io/overlay_file_system.h"
 #include "offline/change/change_report.h"
 #include "offline/change/change_running.h"
+#include "offline/change/compaction_guard.h"
 #include "offline/change/inspector_client.h"
 #include "offline/opened_logs.h"
 #include "offline/remote/offline_retention.h"
@@ -204,6 +205,7 @@ Result<void> compact_log(const Changing& c, storage::PartitionLog& log, const Pa
     }
     return {};
   }
+  if (!c.has_broker_settings && !c.is_dry_run) TRY(expect_known_compaction(c.data, log, verdict.first_uncleanable));
   const storage::CleanerOptions options = broker::configs::make_cleaner_options(c.data.config, *c.data.image);
   storage::OffsetMap map(options.dedupe_buffer_size, options.load_factor, *environment.random);
   const ByteCount before = log.size();
@@ -387,7 +389,7 @@ Result<int> change_directory(const Options& options, Session& outer, std::string
                  "no metadata log was found, so the topics' settings are unknown. If it is in a "
                  "separate directory, pass both: DIR,METADATA"};
   }
-  if (command == "compact" && !options.has("config")) {
+  if (command == "compact" && dry && !options.has("config")) {
     session.err.write(
         "cordwood compact: no --config was given, so settings that a topic does not override have "
         "their defaults, such as min.compaction.lag.ms=0\n");
