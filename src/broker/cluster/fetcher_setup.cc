@@ -27,7 +27,8 @@ FetcherContext fetcher_context_of(Broker& broker) {
           .timers = broker.control_loop(),
           .fs = broker.environment().fs,
           .max_response_bytes = {std::max<std::int64_t>(per_fetcher, 1 * MiB)},
-          .remote_tier = remote_tier_of(broker)};
+          .remote_tier = remote_tier_of(broker),
+          .io_pool = &broker.io_pool()};
 }
 
 }  // namespace cordwood::broker

@@ -4,13 +4,11 @@
 #include <string>
 #include <string_view>
 
+#include "base/result.h"
 #include "base/types.h"
 #include "io/file_system.h"
 
 namespace cordwood::storage {
-
-// A replica saves nothing more once the damaged/ directory of its partition holds this much.
-inline constexpr ByteCount kMaxKeptBytes{1024 * MiB};
 
 // The bytes from `position` in the segment with the base offset `first_segment`, up to the end of `last_segment`.
 struct RemovedPart {
@@ -19,9 +17,10 @@ struct RemovedPart {
   Offset last_segment{INT64_MAX};
 };
 
-// Copies the part into a new cut in damaged/, oldest records first, as far as kMaxKeptBytes and the disk allow. `why`
-// is a sentence for its report. Returns a sentence for the log that says what was saved.
-std::string keep_removed_records(io::FileSystem& fs, const io::Path& directory, const RemovedPart& part,
-                                 std::string_view why);
+// Durably copies all of the part into damaged/. `why` is a sentence for its report. Returns a sentence for the log that
+// says where the copy is. After an error, the caller must keep the records; the incomplete copy has been removed.
+// Errors: io, no_space, not_found.
+Result<std::string> keep_removed_records(io::FileSystem& fs, const io::Path& directory, const RemovedPart& part,
+                                         std::string_view why);
 
 }  // namespace cordwood::storage

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/executor.h"
+#include "base/io_pool.h"
 #include "base/log.h"
 #include "broker/config.h"
 #include "broker/replication/leader/replication_quotas.h"
@@ -33,6 +34,7 @@ struct FetcherContext {
   io::FileSystem* fs = nullptr;             // that of the logs; without it, a truncation saves nothing in damaged/
   ByteCount max_response_bytes{INT32_MAX};  // lowers replica.fetch.response.max.bytes to fit the memory budget
   RemoteTier* remote_tier = nullptr;        // null unless remote storage is configured
+  IoPool* io_pool = nullptr;                // without it, the fetchers save new log starts themselves
 };
 
 // Shared by all fetchers of a broker. See FollowerTotals.

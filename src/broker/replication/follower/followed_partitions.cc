@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 
 #include "broker/common/node_errors.h"
 #include "broker/replication/follower/remote_starter.h"
 #include "storage/log/tiering/log_tiering.h"
+#include "storage/manager/maintenance/log_start_saving.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::broker {
@@ -29,6 +31,7 @@ void FollowedPartitions::assign(const FollowerAssignment& assignment) {
   remove(assignment.key);
   Follower& follower = followers_[assignment.key];
   follower.key = assignment.key;
+  follower.was_in_sync = assignment.is_in_sync;
   follower.status = {.partition = assignment.partition, .leader = leader_, .leader_epoch = assignment.leader_epoch};
   publish(follower);
   activate(follower);
@@ -52,10 +55,12 @@ void FollowedPartitions::activate(Follower& follower) {
   if (!follower.log) {
     // PartitionTable has logged why a log is missing.
     std::shared_ptr<Partition> partition = context_.partitions.find(follower.key.topic_id, follower.key.partition);
+    follower.was_in_sync = follower.was_in_sync && partition && !follower.has_lost_log;
     if (!partition) return retry(follower, Retry::quickly, FollowerState::failed, "this broker has no open log for it");
     // The leader must repeat its offsets for the new log. A deleted log never comes here, and costs no new session.
     if (std::exchange(follower.has_lost_log, false)) session_.reset();
     follower.log.emplace(context_, counters_, std::move(partition), leader_, follower.status.leader_epoch);
+    if (follower.was_in_sync) follower.log->note_in_sync();
     if (const Result<void> prepared = follower.log->prepare(); !prepared) {
       follower.log.reset();
       return on_log_error(follower, prepared.error());
@@ -94,6 +99,13 @@ void FollowedPartitions::pause(Follower& follower, DurationMs delay) {
 
 // --- requests ---
 
+struct FollowedPartitions::LogStartSave {
+  MonotonicNs began;
+  std::vector<std::pair<FollowerKey, Offset>> starts;
+  bool must_repeat = false;  // valid once it has ended
+  std::atomic<bool> has_ended{false};
+};
+
 void FollowedPartitions::prepare_request(MonotonicNs now) {
   while (!paused_.empty() && paused_.begin()->first <= now) {
     Follower& follower = followers_.at(paused_.begin()->second);
@@ -101,13 +113,18 @@ void FollowedPartitions::prepare_request(MonotonicNs now) {
     activate(follower);
   }
   check_logs(now);
-  if (has_unsaved_log_starts_) save_log_starts();
+  if (!log_start_save_ && has_unsaved_log_starts_) save_log_starts();
+  if (log_start_save_ && log_start_save_->has_ended.load()) report_saved_log_starts();
   if (!lagging_.empty() && context_.quota.is_exceeded()) throttle_lagging();
 }
 
 std::optional<MonotonicNs> FollowedPartitions::next_resume() const {
-  if (paused_.empty()) return std::nullopt;
-  return paused_.begin()->first;
+  const std::optional<MonotonicNs> resume = paused_.empty() ? std::nullopt : std::optional(paused_.begin()->first);
+  if (!log_start_save_) return resume;
+  // A long poll would delay the report. The polls get longer if the disk is slow.
+  const MonotonicNs now = context_.clock.monotonic();
+  const MonotonicNs check = now + to_ns(DurationMs{1}) + DurationNs{(now - log_start_save_->began).value / 2};
+  return std::min(check, resume.value_or(check));
 }
 
 // Finds logs that have gone offline, and log starts that local retention has moved.
@@ -125,14 +142,38 @@ void FollowedPartitions::check_logs(MonotonicNs now) {
 
 // The leader acknowledges a DeleteRecords request once every follower has reported the new log start.
 void FollowedPartitions::save_log_starts() {
-  if (const Result<void> saved = context_.logs.write_checkpoints(); !saved && storage::is_shortage(saved.error()))
-    return;
   has_unsaved_log_starts_ = false;
-  for (auto& [key, follower] : followers_) {
+  log_start_save_ = std::make_shared<LogStartSave>();
+  log_start_save_->began = context_.clock.monotonic();
+  std::vector<std::shared_ptr<storage::PartitionLog>> logs;
+  for (const auto& [key, follower] : followers_) {
     if (!follower.log || !follower.log->has_unsaved_log_start()) continue;
-    follower.log->on_log_start_saved();
-    if (is_in_session(follower)) activate(follower);
+    logs.push_back(follower.log->partition()->log());
+    log_start_save_->starts.emplace_back(key, logs.back()->log_start_offset());
   }
+  const auto end = [save = log_start_save_](const Result<void>& saved) {
+    save->must_repeat = !saved && storage::is_shortage(saved.error());
+    save->has_ended.store(true);
+  };
+  if (context_.io_pool == nullptr) return end(context_.logs.write_checkpoints());
+  storage::save_log_starts_later(*context_.io_pool, context_.logs, logs, end);
+}
+
+void FollowedPartitions::report_saved_log_starts() {
+  const std::shared_ptr<LogStartSave> save = std::move(log_start_save_);
+  if (save->must_repeat) {
+    has_unsaved_log_starts_ = true;
+    return;
+  }
+  has_unsaved_log_starts_ = false;
+  for (const auto& [key, start] : save->starts) {
+    const auto found = followers_.find(key);
+    if (found == followers_.end() || !found->second.log || !found->second.log->has_unsaved_log_start()) continue;
+    found->second.log->on_earlier_log_start_saved(start);
+    if (is_in_session(found->second)) activate(found->second);
+  }
+  const auto is_unsaved = [](const auto& one) { return one.second.log && one.second.log->has_unsaved_log_start(); };
+  if (std::ranges::any_of(followers_, is_unsaved)) save_log_starts();
 }
 
 // A replica in the ISR is never behind the high watermark, so it is never held back.

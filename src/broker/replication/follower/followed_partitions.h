@@ -33,6 +33,7 @@ struct FollowerAssignment {
   FollowerKey key;
   TopicPartition partition;
   LeaderEpoch leader_epoch;
+  bool is_in_sync = false;  // this broker is in the ISR
 };
 
 class FollowedPartitions {
@@ -48,7 +49,7 @@ class FollowedPartitions {
 
   // Brings the session up to date for the next request: resumes, throttles and checks partitions.
   void prepare_request(MonotonicNs now);
-  // When the next paused partition is due.
+  // When the next paused partition is due, or new log starts may have been saved.
   std::optional<MonotonicNs> next_resume() const;
   void on_response(const protocol::FetchResponse& response);
 
@@ -80,8 +81,10 @@ class FollowedPartitions {
     bool awaits_remote_start = false;
     int failures = 0;  // in a row
     bool has_logged_problem = false;
+    bool was_in_sync = false;   // when it was assigned
     bool has_lost_log = false;  // it was closed for a repair or a deletion, and no other has taken its place
   };
+  struct LogStartSave;
   enum class Retry : std::uint8_t { quickly, after_backoff };
 
   // Puts the partition into the session at its current position, if its log is ready.
@@ -91,6 +94,7 @@ class FollowedPartitions {
   void throttle_lagging();
   void check_logs(MonotonicNs now);
   void save_log_starts();
+  void report_saved_log_starts();
   bool is_in_session(const Follower& follower) const;
   bool skips_uploaded(const Follower& follower) const;
   void await_remote_start(Follower& follower);
@@ -120,6 +124,7 @@ class FollowedPartitions {
   std::ptrdiff_t offline_directories_ = 0;  // at the last check
   std::uint64_t withdrawals_ = 0;           // the same
   bool has_unsaved_log_starts_ = false;
+  std::shared_ptr<LogStartSave> log_start_save_;  // under way
 
   mutable Mutex status_mu_;
   std::map<FollowerKey, FollowerStatus> statuses_ GUARDED_BY(status_mu_);

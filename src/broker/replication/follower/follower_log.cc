@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "broker/metadata/topic_name.h"
+#include "broker/replication/follower/leader_start.h"
 #include "broker/replication/follower/remote_starter.h"
 #include "storage/health/kept_records.h"
 #include "storage/health/log_integrity.h"
@@ -14,6 +15,8 @@
 
 namespace cordwood::broker {
 namespace {
+
+constexpr DurationMs kLostStartSaveInterval{10'000};
 
 // When the log last got a record. Clients choose the timestamps, and a restore or a recovery touches the file, so
 // either time may be too late.
@@ -62,6 +65,7 @@ Result<void> FollowerLog::prepare() {
 
 Result<ByteCount> FollowerLog::append(BytesView records, Offset leader_high_watermark, Offset leader_log_start) {
   const storage::PartitionLog& current = *partition_->log();
+  note_leader_start(leader_log_start, leader_high_watermark);
   // The CRCs are computed outside the partition's lock. Only this thread moves the log end in this epoch.
   const CheckedRecords checked =
       check_fetched_records(records, {current.log_start_offset(), current.log_end_offset()}, leader_epoch_);
@@ -114,8 +118,35 @@ bool FollowerLog::awaits_empty_response(Offset leader_high_watermark, BytesView 
   return !integrity.has_caught_up() && log.log_end_offset() >= leader_high_watermark;
 }
 
+void FollowerLog::note_leader_start(Offset start, Offset high_watermark) {
+  // A later deletion covers the lost records too.
+  if (start != lost_below_) lost_below_.reset();
+  if (std::exchange(has_seen_leader_start_, true)) return;
+  const Result<bool> is_lost = has_leader_lost_records(
+      *partition_->log(), {leader_epoch_, start, high_watermark, was_in_sync_}, context_.clock.now());
+  if (!is_lost || *is_lost) lost_below_ = start;
+}
+
+Result<void> FollowerLog::keep_lost_start(const storage::PartitionLog& log, Offset start) const {
+  const LogBounds lost{log.log_start_offset(), std::min(start, log.log_end_offset())};
+  if (!lost_below_ || lost.start >= lost.end) return {};
+  const std::string kept = TRY(keep_committed(log, lost));
+  context_.logger.warn(
+      "{}: deleting offsets {} to {} to follow broker {} in epoch {}. That broker seems to have lost them, because "
+      "retention does not explain its log start{}",
+      log.partition().to_string(), lost.start, lost.end.value - 1, leader_, leader_epoch_, kept);
+  return {};
+}
+
 Result<void> FollowerLog::follow_log_start(storage::PartitionLog& log, Offset start) {
   if (start <= log.log_start_offset()) return {};
+  if (lost_below_ && context_.clock.monotonic() < next_save_attempt_) return {};
+  // The older records are not in the way of new ones, so replication goes on.
+  if (const Result<void> kept = keep_lost_start(log, start); !kept) {
+    if (!next_save_attempt_) context_.logger.error("{}: {}", log.partition().to_string(), kept.error().message());
+    next_save_attempt_ = context_.clock.monotonic() + to_ns(kLostStartSaveInterval);
+    return {};
+  }
   // Later snapshots replace the pruned records of this topic, and must not be less durable than the deletion.
   if (partition_->name().topic == metadata::kShareGroupState) TRY(log.flush());
   if (!saved_log_start_) saved_log_start_ = log.log_start_offset();
@@ -198,6 +229,8 @@ Result<bool> FollowerLog::move_into_range(const LogBounds& leader) {
       case OutOfRangeAction::truncate_to_leader_end:
         return truncate(log, leader.end, fmt::format("the leader's log ends at offset {}", leader.end));
       case OutOfRangeAction::restart_at_leader_start:
+        note_leader_start(leader.start, leader.end);
+        TRY(keep_lost_start(log, leader.start));
         return restart(log, leader.start, "the leader has deleted the records before that offset");
       case OutOfRangeAction::retry:
         break;
@@ -262,7 +295,10 @@ Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, st
   const Offset high_watermark = log.high_watermark();
   const bool has_committed = high_watermark > log.log_start_offset();
   if (offset >= old_end) return {};
-  const std::string kept = has_committed && offset < high_watermark ? keep_committed(log, offset) : "";
+  std::string kept;
+  if (has_committed && offset < high_watermark) {
+    kept = TRY(keep_committed(log, {std::max(offset, log.log_start_offset()), old_end}));
+  }
   TRY(fail_directory_on_error(log, context_.logs.truncate_as_follower(log.partition(), offset)));
   const Offset new_end = log.log_end_offset();
   note_truncation(old_end, new_end);
@@ -280,16 +316,28 @@ Result<void> FollowerLog::truncate(storage::PartitionLog& log, Offset offset, st
   return {};
 }
 
-std::string FollowerLog::keep_committed(const storage::PartitionLog& log, Offset offset) const {
+Result<std::string> FollowerLog::keep_committed(const storage::PartitionLog& log, const LogBounds& range) const {
   const std::shared_ptr<const storage::SegmentList> segments = log.segment_list();
-  if (context_.fs == nullptr || segments->empty()) return {};
+  if (context_.fs == nullptr || segments->empty()) return std::string();
   const storage::Segment& first =
-      *(*segments)[storage::floor_segment(*segments, std::max(offset, segments->front()->base_offset()))];
-  const Result<std::optional<storage::BatchInfo>> batch = first.find_readable_batch(offset, first.valid_end());
+      *(*segments)[storage::floor_segment(*segments, std::max(range.start, segments->front()->base_offset()))];
+  const Result<std::optional<storage::BatchInfo>> batch = first.find_readable_batch(range.start, first.valid_end());
   const FilePosition position = !batch ? FilePosition{0} : *batch ? (*batch)->position : first.valid_end();
-  const std::string why = fmt::format("Broker {} led in epoch {} without the committed records from offset {} on.",
-                                      leader_, leader_epoch_, offset);
-  return ". " + storage::keep_removed_records(*context_.fs, log.directory(), {first.base_offset(), position}, why);
+  const Offset last = range.end - OffsetDelta{1};
+  const std::string why = fmt::format("Broker {} led in epoch {} without the committed records from offset {} to {}.",
+                                      leader_, leader_epoch_, range.start, last);
+  const Result<std::string> kept =
+      storage::keep_removed_records(*context_.fs, log.directory(), {first.base_offset(), position, last}, why);
+  if (!kept) {
+    // The log is unharmed, so the error must not take its directory offline.
+    return Error{kept.error().code == Errc::no_space ? Errc::no_space : Errc::limit,
+                 fmt::format("the leader lacks offsets {} to {}, which this replica keeps until it can save them ({}). "
+                             "Free some disk space, or move the replica",
+                             range.start, last, kept.error().message())};
+  }
+  // The cleaner may have replaced a file before it was copied.
+  if (*log.segment_list() != *segments) return Error{Errc::closed, "its segments changed while they were being saved"};
+  return ". " + *kept;
 }
 
 Result<void> FollowerLog::restart(storage::PartitionLog& log, Offset offset, std::string_view reason) {

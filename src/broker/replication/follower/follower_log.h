@@ -2,7 +2,9 @@
 //
 // Every change fails with Errc::closed, and does nothing, once the partition has another epoch or its log is offline.
 // A disk error has been reported to the broker when it is returned.
-// Thread safety: one thread. The methods that change the log may wait for the disk.
+// Committed records are removed only after they are saved in damaged/, unless the leader has deleted them on purpose.
+// If saving fails, a truncation fails with Errc::no_space or Errc::limit, and the log start stays where it is. Thread
+// safety: one thread. The methods that change the log may wait for the disk.
 #pragma once
 
 #include <memory>
@@ -34,6 +36,8 @@ class FollowerLog {
   // Call this before the first fetch. Records without a leader epoch cannot be compared with the leader's, so those
   // above the high watermark are removed.
   Result<void> prepare();
+  // Says that the replica was in the ISR when it began to follow this leader.
+  void note_in_sync() { was_in_sync_ = true; }
 
   // Appends the valid batches of `records`, then follows the leader's high watermark and log start. Returns the number
   // of bytes appended. Errors: corrupt, after the batches before the corrupt one were appended; no_space, after both
@@ -47,6 +51,10 @@ class FollowerLog {
   // position() reports a log start that append() has moved only after this call, which says that it is checkpointed.
   bool has_unsaved_log_start() const { return saved_log_start_.has_value(); }
   void on_log_start_saved() { saved_log_start_.reset(); }
+  // The same for a save that began when the log started at `start`.
+  void on_earlier_log_start_saved(Offset start) {
+    saved_log_start_ = start < partition_->log()->log_start_offset() ? std::optional(start) : std::nullopt;
+  }
 
   // The responses to a diverging epoch and to OFFSET_OUT_OF_RANGE. They return whether the position has changed.
   Result<bool> truncate_diverged(const storage::EpochEndOffset& diverging);
@@ -61,13 +69,15 @@ class FollowerLog {
 
   bool has_all_committed(Offset leader_high_watermark, BytesView records) const;
   Result<bool> change_position(const std::function<Result<void>(storage::PartitionLog&)>& change);
+  void note_leader_start(Offset start, Offset high_watermark);
   // These run inside Partition::change_as_follower().
   Result<void> write(storage::PartitionLog& log, const CheckedRecords& checked, Offset leader_high_watermark);
   Result<void> allow_compacted(storage::PartitionLog& log, const CheckedRecords& checked, Offset leader_high_watermark);
   Error explain_failed_write(storage::PartitionLog& log, Error error) const;
   Result<void> allow_unordered(storage::PartitionLog& log, const CheckedRecords& checked);
   Result<void> follow_log_start(storage::PartitionLog& log, Offset start);
-  std::string keep_committed(const storage::PartitionLog& log, Offset offset) const;
+  Result<void> keep_lost_start(const storage::PartitionLog& log, Offset start) const;
+  Result<std::string> keep_committed(const storage::PartitionLog& log, const LogBounds& range) const;
   Result<void> truncate(storage::PartitionLog& log, Offset offset, std::string_view reason,
                         Cause cause = Cause::election);
   Result<void> restart(storage::PartitionLog& log, Offset offset, std::string_view reason);
@@ -85,6 +95,10 @@ class FollowerLog {
   // has.
   TimestampMs empty_at_{0};
   std::optional<Offset> saved_log_start_;  // set while the log's own is higher
+  bool was_in_sync_ = false;
+  bool has_seen_leader_start_ = false;
+  std::optional<Offset> lost_below_;              // the leader's log start, as long as a loss seems to be its cause
+  std::optional<MonotonicNs> next_save_attempt_;  // set once the records below it could not be saved
 };
 
 }  // namespace cordwood::broker

@@ -120,7 +120,7 @@ class FollowerTest : public testing::Test {
     quota = std::make_unique<ReplicationQuota>("follower", config, world.clock);
     fetchers = std::make_unique<ReplicaFetchers>(
         FetcherContext{config, world.clock, world.logger, network, *logs, *table, *quota, [] { return 101; },
-                       [](const storage::PartitionLog&, const Error&) {}, network.executor});
+                       [](const storage::PartitionLog&, const Error&) {}, network.executor, &disk});
     published = nullptr;
     publish();
   }

@@ -215,7 +215,7 @@ void ReplicaFetcher::find_leader_bounds(const std::vector<FollowerAssignment>& p
 void ReplicaFetcher::list_offsets(const std::vector<FollowerAssignment>& partitions, std::int64_t timestamp,
                                   std::function<void(const Offsets&)> then) {
   protocol::ListOffsetsRequest request{.replica_id = context_.config.node_id.value};
-  for (const auto& [key, name, leader_epoch] : partitions) {
+  for (const auto& [key, name, leader_epoch, is_in_sync] : partitions) {
     if (request.topics.empty() || request.topics.back().name != name.topic) request.topics.push_back({name.topic, {}});
     request.topics.back().partitions.push_back({name.partition.value, leader_epoch.value, timestamp});
   }

@@ -175,7 +175,8 @@ class ReplicaFetchers::Impl {
     Slot* const slot = find_or_start(id);
     if (slot == nullptr) return;
     assigned_[key] = {id, leader_epoch};
-    slot->pending.assigned.push_back({key, std::move(name), leader_epoch});
+    const bool is_in_sync = std::ranges::count(state.isr, context_.config.node_id) > 0;
+    slot->pending.assigned.push_back({key, std::move(name), leader_epoch, is_in_sync});
   }
 
   void unassign(const FollowerKey& key) REQUIRES(mu_) {

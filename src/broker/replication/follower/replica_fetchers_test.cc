@@ -141,6 +141,129 @@ TEST_F(ReplicaFetchersTest, WarnsWhenCommittedRecordsAreTruncated) {
   EXPECT_TRUE(world.logger.contains("WARN t-0: truncated the log from offset 2 to 1"));
 }
 
+// The log has the segments 0 and 3. Offsets 1 and 2 share a batch, and the log ends at 5.
+class SavedRecordsTest : public ReplicaFetchersTest {
+ protected:
+  SavedRecordsTest() {
+    follow();
+    respond({records({batch(0, 5), batch(1, 5, 2)}, 3)});
+    log().roll().value();
+    respond({records({batch(3, 5), batch(4, 5)}, 5)});
+    log().update_config({.retention_ms = {-1}});
+  }
+  void elect_broker_3(const std::vector<NodeId>& isr = {{1}, {3}}) {
+    metadata::PartitionState state = led_by(3, 6);
+    state.isr = isr;
+    set_partition(0, state);
+    publish();
+  }
+  void set_free_space(std::int64_t bytes) { world.memory->set_space({.total = {1024 * GiB}, .available = {bytes}}); }
+  bool has_saved(const std::string& text = "") {
+    const auto report = io::read_file(disk, "/d/t-0/damaged/cut-000001/report.txt");
+    return report && as_text(*report).contains(text);
+  }
+  // Returns whether a copy was saved.
+  bool follow_start(std::int64_t start, std::int64_t high_watermark = 5) {
+    respond({records({}, high_watermark, 0, start)}, 3);
+    EXPECT_EQ(log().log_start_offset(), Offset{start});
+    return has_saved();
+  }
+  void restart_at_9() {
+    respond({error(ErrorCode::OFFSET_OUT_OF_RANGE)}, 3);
+    for (int i = 0; i < 2; ++i) send_response(protocol::ListOffsetsResponse{.topics = {{"t", {{.offset = 9}}}}}, 3);
+  }
+};
+
+TEST_F(SavedRecordsTest, ATruncationWaitsUntilTheCommittedRecordsAreSaved) {
+  disk.arm({.counted = io::FileCall::write, .fail_at = 2});
+  respond({diverging(5, 1)});
+  EXPECT_EQ(log().log_end_offset(), Offset{5});
+  EXPECT_TRUE(world.logger.contains("the leader lacks offsets 1 to 4, which this replica keeps"));
+  pass(config.replica_fetch_backoff_ms);
+  respond({diverging(5, 1)});
+  EXPECT_EQ(log().log_end_offset(), Offset{1});
+  EXPECT_TRUE(has_saved("offsets 1 to 2") && has_saved("offsets 3 to 4"));
+}
+
+TEST_F(SavedRecordsTest, TheStartOfANewLeaderIsFollowedOnlyAfterTheRecordsAreSaved) {
+  elect_broker_3();
+  set_free_space(0);
+  respond({records({batch(5, 6)}, 5, 0, 4)}, 3);
+  EXPECT_EQ(log().log_start_offset(), Offset{0});
+  EXPECT_EQ(named(3), "0@6/6");
+  EXPECT_TRUE(world.logger.contains("the leader lacks offsets 0 to 3, which this replica keeps"));
+  set_free_space(GiB);
+  pass({10'000});
+  follow_start(4);
+  EXPECT_TRUE(has_saved("offsets 0 to 2") && has_saved("offsets 3 to "));
+}
+
+TEST_F(SavedRecordsTest, AReturningReplicaSavesWholeSegmentsThatTheLeaderLacks) {
+  elect_broker_3({{3}});
+  EXPECT_TRUE(follow_start(3));
+}
+
+TEST_F(SavedRecordsTest, AReturningReplicaDeletesUpToAnyOtherOffset) {
+  elect_broker_3({{3}});
+  EXPECT_FALSE(follow_start(4));
+}
+
+TEST_F(SavedRecordsTest, ALaggingReplicaDeletes) {
+  elect_broker_3({{3}});
+  EXPECT_FALSE(follow_start(3, 9));
+}
+
+TEST_F(SavedRecordsTest, AStartThatRisesLaterDeletesEvenOnAFullDisk) {
+  elect_broker_3();
+  set_free_space(0);
+  respond({records({}, 5, 0, 1)}, 3);
+  EXPECT_FALSE(follow_start(3));
+}
+
+TEST_F(SavedRecordsTest, AStartInsideABatchDeletes) {
+  elect_broker_3();
+  EXPECT_FALSE(follow_start(2));
+}
+
+TEST_F(SavedRecordsTest, RetentionBySizeDeletes) {
+  log().update_config({.retention_ms = {-1}, .retention_bytes = {100}});
+  elect_broker_3();
+  EXPECT_FALSE(follow_start(3));
+}
+
+TEST_F(SavedRecordsTest, RetentionByTimeDeletes) {
+  log().update_config({.retention_ms = {1}});
+  pass({100});
+  elect_broker_3();
+  EXPECT_FALSE(follow_start(3));
+}
+
+TEST_F(SavedRecordsTest, RecordsWithinBothLimitsAreSaved) {
+  log().update_config({.retention_ms = {INT64_MAX}, .retention_bytes = {MiB}});
+  elect_broker_3();
+  EXPECT_TRUE(follow_start(3));
+}
+
+TEST_F(SavedRecordsTest, ARestartDeletes) {
+  elect_broker_3({{3}});
+  restart_at_9();
+  EXPECT_EQ(log().log_start_offset(), Offset{9});
+  EXPECT_FALSE(has_saved());
+}
+
+TEST_F(SavedRecordsTest, ARestartOfALogThatIsOnlyCompactedWaitsUntilItIsSaved) {
+  log().update_config({.cleanup_delete = false, .cleanup_compact = true});
+  elect_broker_3({{3}});
+  set_free_space(0);
+  restart_at_9();
+  EXPECT_EQ(log().log_start_offset(), Offset{0});
+  set_free_space(GiB);
+  pass(config.replica_fetch_backoff_ms);
+  restart_at_9();
+  EXPECT_EQ(log().log_start_offset(), Offset{9});
+  EXPECT_TRUE(has_saved("offsets 0 to 2") && has_saved("offsets 3 to 4"));
+}
+
 TEST_F(ReplicaFetchersTest, NamesCompactionWhenTheLeaderMayNeverHaveSeenAnEpoch) {
   follow();
   storage::LogConfig compacted;
