@@ -55,7 +55,8 @@ std::optional<BatchFault> BatchVerifier::check_header(const BatchInfo& batch) {
   }
   // The header of a legacy batch does not have its first offset.
   if (batch.magic == 2) {
-    if (std::optional<BatchFault> gap = check_gap(batch.base_offset)) return BatchFault{suspect_, gap->cause};
+    if (std::optional<BatchFault> gap = check_gap(batch.base_offset))
+      return BatchFault{suspect_, gap->cause, gap->gap_end};
     if (!rules_.allows_epoch(batch, epoch_)) {
       return BatchFault{suspect_, fmt::format("the batch at offset {} has the impossible leader epoch {}",
                                               batch.base_offset, batch.leader_epoch)};
@@ -74,7 +75,8 @@ std::optional<BatchFault> BatchVerifier::finish() const {
 
 std::optional<BatchFault> BatchVerifier::check_gap(Offset gap_end) const {
   if (gap_end <= next_offset_ || gap_end <= rules_.sparse_below) return std::nullopt;
-  return BatchFault{next_offset_, fmt::format("offsets {} to {} are missing", next_offset_, gap_end.value - 1)};
+  return BatchFault{next_offset_, fmt::format("offsets {} to {} are missing", next_offset_, gap_end.value - 1),
+                    gap_end};
 }
 
 Result<std::optional<BatchFault>> verify_segment(const Segment& segment, Offset end_offset, SequenceRules rules) {

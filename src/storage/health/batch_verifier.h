@@ -26,6 +26,8 @@ struct SequenceRules {
   std::int32_t max_epoch = INT32_MAX;
   Offset unordered_below{0};  // any leader epoch is possible below this offset
 
+  // Only requires that the offsets ascend.
+  static SequenceRules lenient() { return {.sparse_below = Offset{INT64_MAX}, .unordered_below = Offset{INT64_MAX}}; }
   static SequenceRules of(const ReplicaHealth& health, std::int32_t max_epoch) {
     return {std::max(health.sparse_below, health.compacted_below), max_epoch, health.unordered_below};
   }
@@ -39,6 +41,7 @@ struct SequenceRules {
 struct BatchFault {
   Offset suspect;  // an offset of the segment that needs a survey
   std::string cause;
+  std::optional<Offset> gap_end = {};  // exclusive; set if the fault is only that offsets are missing
 };
 
 class BatchVerifier {
@@ -56,11 +59,13 @@ class BatchVerifier {
   std::optional<BatchFault> check_header(const BatchInfo& batch);
   // Checks that nothing is missing before `end_offset`. Call it after the last batch of a segment.
   std::optional<BatchFault> finish() const;
+  // After this call, verify() can continue at a gap that it has reported.
+  void allow_gaps_below(Offset end) { rules_.sparse_below = std::max(rules_.sparse_below, end); }
 
  private:
   std::optional<BatchFault> check_gap(Offset gap_end) const;
 
-  const SequenceRules rules_;
+  SequenceRules rules_;
   Offset next_offset_;
   Offset suspect_;  // in the last sound batch, because a gap after it may be allowed
   const Offset end_offset_;

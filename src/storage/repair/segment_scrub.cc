@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "record/batch.h"
+#include "storage/health/compaction_gaps.h"
 #include "storage/health/log_integrity.h"
 #include "storage/segment/open_files.h"
 #include "storage/segment/segment_file_name.h"
@@ -26,31 +27,29 @@ class UncachedSource final : public ByteSource {
   const io::File& file_;
 };
 
-std::optional<BatchFault> check_active_segment(const Segment& segment) {
-  const Result<std::shared_ptr<io::File>> file = segment.file();
-  if (!file) return std::nullopt;
-  const FilePosition end = segment.valid_end();
-  FilePosition position{0};
-  BatchVerifier verifier({.sparse_below = Offset{INT64_MAX}}, segment.base_offset(), Offset{INT64_MAX});
-  const Result<std::optional<BatchFault>> fault = verifier.verify(**file, position, end, end);
-  // A follower may have truncated the segment meanwhile.
-  return fault && segment.valid_end() >= end ? *fault : std::nullopt;
-}
-
 }  // namespace
 
 std::unique_ptr<SegmentScrub> SegmentScrub::begin(io::FileSystem& fs, const PartitionLog& log, Offset from) {
-  const std::shared_ptr<const SegmentList> segments = log.segment_list();
+  // In this order, so that the epoch covers all batches below the log end, and a truncation in between is noticed.
+  const auto [segments, truncations] = log.view_for_cleaning();
+  const Offset log_end = log.log_end_offset();
   const std::optional<EpochEntry> latest = log.latest_epoch();
-  for (std::size_t i = 0; i + 1 < segments->size(); ++i) {
+  for (std::size_t i = 0; i < segments->size(); ++i) {
     const std::shared_ptr<Segment>& segment = (*segments)[i];
-    const Offset end_offset = (*segments)[i + 1]->base_offset();
-    if (segment->base_offset() < from || end_offset <= log.log_start_offset()) continue;
+    const bool is_active = i + 1 == segments->size();
+    const Offset end_offset = is_active ? log_end : (*segments)[i + 1]->base_offset();
+    if (segment->base_offset() < from || end_offset <= log.log_start_offset() || (is_active && segment->empty()))
+      continue;
     SequenceRules rules = log.integrity().rules(latest ? std::optional(latest->epoch) : std::nullopt);
     // Only other replicas can tell a lost range from one that `repair` or an earlier compaction has left.
     if (!log.integrity().is_watched()) rules = {.sparse_below = Offset{INT64_MAX}};
     auto scrub = std::make_unique<SegmentScrub>(fs, segment, end_offset, rules);
-    scrub->begin_txn_audit(*segment, segments->front()->base_offset(), log.log_start_offset());
+    if (is_active) {
+      scrub->truncations_ = truncations;
+    } else {
+      scrub->read_indexes(*segment);
+      scrub->begin_txn_audit(*segment, segments->front()->base_offset(), log.log_start_offset());
+    }
     return scrub;
   }
   return nullptr;
@@ -63,11 +62,13 @@ SegmentScrub::SegmentScrub(io::FileSystem& fs, const std::shared_ptr<Segment>& s
       base_offset_(segment->base_offset()),
       end_offset_(end_offset),
       end_(segment->valid_end()),
-      verifier_(rules, base_offset_, end_offset) {
-  if (Result<ByteVector> bytes = io::read_file(fs, segment->path_of(kOffsetIndexSuffix))) {
+      verifier_(rules, base_offset_, end_offset) {}
+
+void SegmentScrub::read_indexes(const Segment& segment) {
+  if (Result<ByteVector> bytes = io::read_file(fs_, segment.path_of(kOffsetIndexSuffix))) {
     offset_index_.emplace(std::move(*bytes), base_offset_);
   }
-  if (Result<ByteVector> bytes = io::read_file(fs, segment->path_of(kTimeIndexSuffix))) {
+  if (Result<ByteVector> bytes = io::read_file(fs_, segment.path_of(kTimeIndexSuffix))) {
     time_index_.emplace(std::move(*bytes), base_offset_);
   }
 }
@@ -93,12 +94,15 @@ void SegmentScrub::end_txn_audit(const PartitionLog& log, const std::shared_ptr<
 bool SegmentScrub::is_unchanged(const PartitionLog& log) const {
   const std::shared_ptr<const SegmentList> segments = log.segment_list();
   const std::size_t index = floor_segment(*segments, base_offset_);
-  return index + 1 < segments->size() && (*segments)[index] == segment_.lock() &&
-         (*segments)[index]->valid_end() == end_ && (*segments)[index + 1]->base_offset() == end_offset_;
+  if (index == segments->size() || (*segments)[index] != segment_.lock()) return false;
+  if (is_active()) return log.view_for_cleaning().truncations == truncations_;
+  return index + 1 < segments->size() && (*segments)[index]->valid_end() == end_ &&
+         (*segments)[index + 1]->base_offset() == end_offset_;
 }
 
 // The file is opened for each piece, so that the scrubber holds no descriptor and notices a file that was removed.
-Result<std::optional<BatchFault>> SegmentScrub::verify(const Segment& segment, ByteCount budget) {
+Result<std::optional<BatchFault>> SegmentScrub::verify(const PartitionLog& log, const Segment& segment,
+                                                       ByteCount budget) {
   const std::shared_ptr<io::File> file = TRY(fs_.open(segment.path_of(kLogSuffix), io::OpenMode::read));
   const auto visit = [this](const BatchInfo& batch, BytesView bytes) {
     if (txn_index_ && batch.magic == 2) txn_index_->see(record::BatchView(bytes).header(), bytes);
@@ -107,8 +111,17 @@ Result<std::optional<BatchFault>> SegmentScrub::verify(const Segment& segment, B
     if (offset_index_) offset_index_->see(batch);
     if (time_index_) time_index_->see(batch);
   };
-  const auto fault = TRY(verifier_.verify(UncachedSource(*file), position_, position_ + budget, end_, visit));
-  return fault || position_ < end_ ? fault : verifier_.finish();
+  const FilePosition stop = position_ + budget;
+  while (true) {
+    std::optional<BatchFault> fault = TRY(verifier_.verify(UncachedSource(*file), position_, stop, end_, visit));
+    if (is_active() && next_offset_ >= end_offset_) {
+      position_ = end_;  // Any further bytes were appended after the scrub began.
+      return std::optional<BatchFault>();
+    }
+    if (!fault && position_ >= end_ && !is_active()) fault = verifier_.finish();
+    if (!TRY(accept_compaction_gap(fs_, log.integrity(), *log.segment_list(), fault))) return fault;
+    verifier_.allow_gaps_below(log.integrity().rules(std::nullopt).sparse_below);
+  }
 }
 
 bool SegmentScrub::indexes_fit() {
@@ -131,12 +144,13 @@ SegmentScrub::Progress SegmentScrub::check(PartitionLog& log, ByteCount budget) 
   const std::shared_ptr<Segment> segment = segment_.lock();
   if (!segment || !is_unchanged(log)) return {.is_done = true};
   const FilePosition from = position_;
-  const Result<std::optional<BatchFault>> checked = verify(*segment, budget);
+  const Result<std::optional<BatchFault>> checked = verify(log, *segment, budget);
   Progress progress{.bytes = position_ - from, .is_done = !checked || checked->has_value() || position_ >= end_};
   if (!progress.is_done || !is_unchanged(log)) return progress;
   progress.is_sound = checked && !*checked;
   if (checked) {
     progress.fault = *checked;
+    if (is_active()) return progress;
     if (!progress.fault && !indexes_fit()) {
       if (log.integrity().is_watched()) progress.fault = find_lost_end();
       if (!progress.fault) log.suspect_indexes(*segment);
@@ -158,14 +172,9 @@ bool check_suspect_segments(io::FileSystem& fs, PartitionLog& log) {
   const std::shared_ptr<const SegmentList> segments = log.segment_list();
   for (const std::shared_ptr<Segment>& segment : *segments) {
     if (!segment->index_is_suspect() || integrity.needs_repair()) continue;
-    std::optional<BatchFault> fault;
-    if (segment == segments->back()) {
-      fault = check_active_segment(*segment);
-    } else if (const auto scrub = SegmentScrub::begin(fs, log, segment->base_offset());
-               scrub && scrub->base_offset() == segment->base_offset()) {
-      fault = scrub->check(log, segment->size()).fault;
-    }
-    if (fault) {
+    const std::unique_ptr<SegmentScrub> scrub = SegmentScrub::begin(fs, log, segment->base_offset());
+    if (!scrub || scrub->base_offset() != segment->base_offset()) continue;
+    if (const std::optional<BatchFault> fault = scrub->check(log, segment->size()).fault) {
       integrity.report_corruption(fault->suspect,
                                   segment_file_name(segment->base_offset(), kLogSuffix) + ": " + fault->cause);
     }

@@ -1,7 +1,9 @@
-// Checks one closed segment of an open log, a piece at a time, without taking any of the log's locks.
+// Checks one segment of an open log, a piece at a time, without holding any of the log's locks while it reads.
+// Of the active segment, it checks the batches that were there at the beginning, but no index.
 // Thread safety: one thread.
 #pragma once
 
+#include <cstdint>
 #include <memory>
 #include <optional>
 
@@ -14,7 +16,7 @@ namespace cordwood::storage {
 
 class SegmentScrub {
  public:
-  // Starts on the first closed segment whose base offset is at least `from`. Returns null if there is none.
+  // Starts on the first segment whose base offset is at least `from`. Returns null if there is none.
   static std::unique_ptr<SegmentScrub> begin(io::FileSystem& fs, const PartitionLog& log, Offset from);
   SegmentScrub(io::FileSystem& fs, const std::shared_ptr<Segment>& segment, Offset end_offset, SequenceRules rules);
 
@@ -23,7 +25,8 @@ class SegmentScrub {
   // Of the batches that have been checked.
   Offset next_offset() const { return next_offset_; }
   bool has_inner_gap() const { return has_inner_gap_; }
-  Offset end_offset() const { return end_offset_; }  // the base offset of the next segment
+  Offset end_offset() const { return end_offset_; }  // the base offset of the next segment, or the log end
+  bool is_active() const { return truncations_.has_value(); }
 
   struct Progress {
     ByteCount bytes;
@@ -36,10 +39,11 @@ class SegmentScrub {
   Progress check(PartitionLog& log, ByteCount budget);
 
  private:
+  void read_indexes(const Segment& segment);
   void begin_txn_audit(const Segment& segment, Offset first_base, Offset log_start);
   void end_txn_audit(const PartitionLog& log, const std::shared_ptr<Segment>& segment);
   bool is_unchanged(const PartitionLog& log) const;
-  Result<std::optional<BatchFault>> verify(const Segment& segment, ByteCount budget);
+  Result<std::optional<BatchFault>> verify(const PartitionLog& log, const Segment& segment, ByteCount budget);
   bool indexes_fit();
   std::optional<BatchFault> find_lost_end() const;
 
@@ -52,6 +56,7 @@ class SegmentScrub {
   FilePosition position_{0};
   Offset next_offset_ = base_offset_;
   bool has_inner_gap_ = false;
+  std::optional<std::uint64_t> truncations_;  // of the log at the beginning, if the segment was active
   // Absent if the file could not be read.
   std::optional<OffsetIndexFollower> offset_index_;
   std::optional<TimeIndexFollower> time_index_;

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <utility>
 
+#include "storage/health/compaction_gaps.h"
 #include "storage/health/log_integrity.h"
 #include "storage/index/lookup_trace.h"
 #include "storage/log/read/time_lookup.h"
@@ -20,6 +21,41 @@ void release_range_descriptor(const ReadOptions& options, const LogRead& read, F
   (*read.search.list)[read.segment_index]->release_descriptor(range);
 }
 
+// Runs `attempt`, which reads a watched log and may set its argument. Whatever is wrong with the records is reported,
+// an error as a fault at the offset that `locate` returns.
+template <class T, class Attempt, class Locate>
+Result<T> read_or_report_fault(LogContext& context, MissingFiles& missing_files, const Attempt& attempt,
+                               const Locate& locate) {
+  LogIntegrity& integrity = context.integrity();
+  std::optional<BatchFault> fault;
+  // A read takes no lock, so a truncation can make it look wrong once.
+  for (int attempts = 0; attempts < 2 && !integrity.needs_repair(); ++attempts) {
+    Result<T> result = missing_files.retry([&] {
+      fault.reset();
+      return attempt(fault);
+    });
+    if (!result) fault.reset();
+    const bool is_unreadable = !result && !is_shortage(result.error()) &&
+                               (result.error().code == Errc::corrupt || result.error().code == Errc::io ||
+                                result.error().code == Errc::unsupported);
+    if (is_unreadable) fault = {locate(), result.error().message()};
+    if (!fault && !integrity.needs_repair()) return result;
+  }
+  if (fault) integrity.report_corruption(fault->suspect, fault->cause);
+  return Error{Errc::closed, fmt::format("{} is being repaired", context.partition().to_string())};
+}
+
+// The segment in which a lookup by time has failed. If there is no target, it is the one with the largest timestamp.
+Offset segment_of_failed_lookup(const SegmentList& segments, std::optional<TimestampMs> target) {
+  MaxTimestamp newest{TimestampMs{INT64_MIN}, Offset{0}};
+  for (const auto& segment : segments) {
+    const Result<TimestampMs> largest = segment->largest_timestamp();
+    if (!largest || (target && *largest >= *target)) return segment->base_offset();
+    if (*largest > newest.timestamp) newest = {*largest, segment->base_offset()};
+  }
+  return newest.offset;
+}
+
 }  // namespace
 
 Result<ReadResult> RepairingReader::read(const ReadOptions& options, LookupTrace* trace) {
@@ -33,30 +69,22 @@ Result<ReadResult> RepairingReader::read(const ReadOptions& options, LookupTrace
   return result;
 }
 
+SequenceRules RepairingReader::replica_rules() const {
+  const std::optional<EpochEntry> latest = missing_files_.epochs().latest();
+  return context_.integrity().rules(latest ? std::optional(latest->epoch) : std::nullopt);
+}
+
 Result<ReadResult> RepairingReader::read_replica(const ReadOptions& options, LookupTrace* trace) {
-  LogIntegrity& integrity = context_.integrity();
-  std::optional<BatchFault> fault;
-  const auto read_once = [&]() -> Result<ReadResult> {
+  const auto read_once = [&](std::optional<BatchFault>& fault) -> Result<ReadResult> {
     LogRead read;
     ReadResult result = TRY(read_and_verify(options, trace, read));
     if (!needs_verification(options, result, trusted_from(options, read))) return result;
-    const std::optional<EpochEntry> latest = missing_files_.epochs().latest();
-    const SequenceRules rules = integrity.rules(latest ? std::optional(latest->epoch) : std::nullopt);
-    fault = TRY(verify_read(context_.fs(), options, read, rules));
+    do {
+      fault = TRY(verify_read(context_.fs(), options, read, replica_rules()));
+    } while (TRY(accept_compaction_gap(context_.fs(), context_.integrity(), *read.search.list, fault)));
     return result;
   };
-  // A read takes no lock, so a truncation can make it look wrong once.
-  for (int attempt = 0; attempt < 2 && !integrity.needs_repair(); ++attempt) {
-    fault.reset();
-    Result<ReadResult> result = missing_files_.retry(read_once);
-    const bool is_unreadable = !result && !is_shortage(result.error()) &&
-                               (result.error().code == Errc::corrupt || result.error().code == Errc::io ||
-                                result.error().code == Errc::unsupported);
-    if (is_unreadable) fault = {options.from, result.error().message()};
-    if (!fault && !integrity.needs_repair()) return result;
-  }
-  if (fault) integrity.report_corruption(fault->suspect, fault->cause);
-  return Error{Errc::closed, fmt::format("{} is being repaired", context_.partition().to_string())};
+  return read_or_report_fault<ReadResult>(context_, missing_files_, read_once, [&] { return options.from; });
 }
 
 // The search for a fresh batch reads the headers of older ones, and a corrupt header can end it in the wrong place.
@@ -147,8 +175,7 @@ Result<bool> RepairingReader::read_if_cached(const ReadOptions& options, LookupT
 
 Result<std::optional<FoundRecord>> RepairingReader::find_by_timestamp(TimestampMs target, LookupTrace* trace,
                                                                       std::optional<ByteCount> max_batch_bytes) {
-  TRY(context_.lifecycle().check_not_failed());
-  return missing_files_.retry([&] {
+  return find_and_verify(target, [&] {
     TimeLookup lookup(segments_, context_.config(), max_batch_bytes);
     lookup.reserve_from(context_.large_work());
     Result<std::optional<FoundRecord>> found = lookup.first_at_or_after(target, trace);
@@ -158,11 +185,38 @@ Result<std::optional<FoundRecord>> RepairingReader::find_by_timestamp(TimestampM
 }
 
 Result<std::optional<FoundRecord>> RepairingReader::find_max_timestamp(std::optional<ByteCount> max_batch_bytes) {
-  TRY(context_.lifecycle().check_not_failed());
-  return missing_files_.retry([&] {
+  return find_and_verify(std::nullopt, [&] {
     return TimeLookup(segments_, context_.config(), max_batch_bytes)
         .reserve_from(context_.large_work())
         .with_max_timestamp();
+  });
+}
+
+Result<std::optional<FoundRecord>> RepairingReader::find_and_verify(
+    std::optional<TimestampMs> target, const std::function<Result<std::optional<FoundRecord>>()>& find) {
+  using Found = std::optional<FoundRecord>;
+  TRY(context_.lifecycle().check_not_failed());
+  if (context_.integrity().is_watched()) {
+    const auto find_once = [&](std::optional<BatchFault>& fault) -> Result<Found> {
+      const TimeSearch search{target, TRY(find())};
+      do {
+        fault = TRY(verify_time_search(segments_, search, TimeSearchPart::all, replica_rules()));
+      } while (TRY(accept_compaction_gap(context_.fs(), context_.integrity(), *segments_.published(), fault)));
+      return search.found;
+    };
+    const auto locate = [&] { return segment_of_failed_lookup(*segments_.published(), target); };
+    return read_or_report_fault<Found>(context_, missing_files_, find_once, locate);
+  }
+  return missing_files_.retry([&]() -> Result<Found> {
+    const TimeSearch search{target, TRY(find())};
+    const auto fault = TRY(verify_time_search(segments_, search, TimeSearchPart::scanned, SequenceRules::lenient()));
+    if (!fault) return search.found;
+    report_corruption(fault->suspect, fault->cause);
+    // No other copy of the corrupt batch exists, so an intact batch after it is the best result.
+    if (!TRY(verify_time_search(segments_, search, TimeSearchPart::result, SequenceRules::lenient()))) {
+      return search.found;
+    }
+    return Error{Errc::corrupt, fault->cause};
   });
 }
 

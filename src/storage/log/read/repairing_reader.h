@@ -6,6 +6,7 @@
 #pragma once
 
 #include <atomic>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -17,6 +18,7 @@
 namespace cordwood::storage {
 
 struct LocalAborts;
+struct SequenceRules;
 
 class RepairingReader {
  public:
@@ -42,6 +44,10 @@ class RepairingReader {
   Result<ReadResult> read_and_verify(const ReadOptions& options, LookupTrace* trace, LogRead& read);
   // Reads a watched log. Whatever is wrong with its records is reported, and the read fails with Errc::closed.
   Result<ReadResult> read_replica(const ReadOptions& options, LookupTrace* trace);
+  // Runs a lookup for `target`, or for the largest timestamp, and verifies the batches on which it has relied.
+  Result<std::optional<FoundRecord>> find_and_verify(std::optional<TimestampMs> target,
+                                                     const std::function<Result<std::optional<FoundRecord>>()>& find);
+  SequenceRules replica_rules() const;
   // The offset from which the result of this read needs no verification.
   Offset trusted_from(const ReadOptions& options, const LogRead& read) const;
   void report_corruption(Offset from, std::string_view what);

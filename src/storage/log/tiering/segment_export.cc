@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "storage/directory_files.h"
+#include "storage/health/compaction_gaps.h"
 #include "storage/health/log_integrity.h"
 #include "storage/index/index_builder.h"
 #include "storage/log/log_parts.h"
@@ -81,7 +82,7 @@ class SegmentExport {
   SequenceRules sequence_rules() const {
     const LogIntegrity& integrity = parts_.context.integrity();
     // Only other replicas can tell a lost range from one that `repair` or an earlier compaction has left.
-    if (!integrity.is_watched()) return {.sparse_below = Offset{INT64_MAX}, .unordered_below = Offset{INT64_MAX}};
+    if (!integrity.is_watched()) return SequenceRules::lenient();
     const std::optional<EpochEntry> latest = parts_.ledger.epochs().latest();
     return integrity.rules(latest ? std::optional(latest->epoch) : std::nullopt);
   }
@@ -100,10 +101,22 @@ class SegmentExport {
       if (!scanned && scanned.error().code != Errc::corrupt) return scanned.error();
       const std::optional<BatchInfo> batch = scanned ? *scanned : std::nullopt;
       if (!batch) return std::optional(BatchFault{base, fmt::format("no batch starts at byte {}", scan.position())});
-      if (std::optional<BatchFault> fault = verifier.check_header(*batch)) return fault;
+      std::optional<BatchFault> fault = verifier.check_header(*batch);
+      if (TRY(allow_if_compacted(verifier, fault))) fault = verifier.check_header(*batch);
+      if (fault) return fault;
       indexes_.add(*batch);
     }
+    TRY(allow_if_compacted(verifier, verifier.finish()));
     return verifier.finish();
+  }
+
+  Result<bool> allow_if_compacted(BatchVerifier& verifier, const std::optional<BatchFault>& fault) const {
+    if (!fault || !TRY(accept_compaction_gap(parts_.context.fs(), parts_.context.integrity(),
+                                             *parts_.segments.published(), fault))) {
+      return false;
+    }
+    verifier.allow_gaps_below(sequence_rules().sparse_below);
+    return true;
   }
 
   Result<void> add_epochs(ClosedSegment& closed) const {

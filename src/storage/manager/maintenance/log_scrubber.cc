@@ -100,7 +100,7 @@ bool LogScrubber::advance(ByteCount& budget) {
 void LogScrubber::note_gaps(const PartitionLog& log, const SegmentScrub& segment) {
   may_have_gaps_ = may_have_gaps_ || segment.has_inner_gap() || log.config().cleanup_compact;
   const Offset from = std::max({segment.next_offset(), log.log_start_offset(), log.integrity().health().sparse_below});
-  if (first_gap_ || from >= segment.end_offset()) return;
+  if (first_gap_ || segment.is_active() || from >= segment.end_offset()) return;
   first_gap_ = {
       from, fmt::format("{}: offsets {} to {} are missing after it",
                         segment_file_name(segment.base_offset(), kLogSuffix), from, segment.end_offset().value - 1)};

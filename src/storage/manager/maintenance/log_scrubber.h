@@ -1,4 +1,4 @@
-// Reads all closed segments in the background, to find corruption while another copy of the records still exists.
+// Reads all segments in the background, to find corruption while another copy of the records still exists.
 //
 // A pass takes the logs in the order of their names, and compares each segment's batches with their checksums and with
 // its indexes. It reads past the page cache. The position is saved in the first log directory, so a
