@@ -262,3 +262,44 @@ def test_an_older_kafka_controller_stops_the_start_until_it_is_accepted(tmp_path
         broker.swap(KAFKA)
         with cluster.connect() as connection:
             assert connection.values("t") == [b"first", b"second"]
+
+
+def test_recover_partition_restarts_lost_only_replicas_empty(tmp_path):
+    settings = {**SETTINGS, "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 3}
+    groups = ["a", "b", "c"]  # one for each partition of __consumer_offsets
+
+    def consume(cluster, group):
+        options = ["--topic", "t", "--group", group, "--from-beginning", "--max-messages", 1]
+        return harness.cordwood("console-consumer", "--bootstrap-server", cluster.addresses[1], *options).stdout
+
+    settings["group.initial.rebalance.delay.ms"] = 0
+    with package.Cluster(
+        binary=harness.binary(), timeout=120, data_dir=tmp_path / "data", settings=settings
+    ) as cluster:
+        with brokers_of(cluster).connect(1) as connection:
+            assert connection.create_topic("t", [[2]], {}) == 0
+        brokers_of(cluster).write(2, b"old")
+        assert consume(cluster, "earlier") == "old\n"
+        cluster.stop()
+        shutil.rmtree(tmp_path / "data/broker-2")
+        brokers = brokers_of(cluster.start())
+
+        assert brokers.recover("--all-offline", "--dry-run").stdout.count("would restart empty") == 2
+        assert not (tmp_path / "data/broker-2/t-0").exists()
+        assert brokers.recover("--all-offline").stdout.count("has lost the only replica, and restarts it empty") == 2
+        brokers.write(2, b"new")
+        assert [consume(cluster, group) for group in groups] == ["new\n"] * 3
+
+
+@pytest.mark.kafka
+def test_recover_partition_restarts_a_lost_only_replica_under_kafkas_controller(tmp_path):
+    with Cluster(tmp_path, [CORDWOOD]) as cluster:
+        node = cluster.brokers[1]
+        cluster.create_topic("t", replicas=[1])
+        node.stop()
+        node.wipe()
+        node.start()
+        recovered = harness.cordwood(
+            "recover-partition", "--bootstrap-server", cluster.bootstrap_servers, *ONE_PARTITION
+        )
+        assert "t-0: broker 1 leads, elected by the controller" in recovered.stdout

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/cluster/fetcher_setup.h"
+#include "broker/cluster/sole_leaderships.h"
 #include "broker/configs/cluster_settings.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/fetch/service.h"
@@ -39,6 +40,7 @@ ClusterMember::ClusterMember(Broker& broker, protocol::Network& network)
       network_(network),
       incarnation_(Uuid::random(broker.random())),
       metadata_thread_(broker.clock(), "metadata", shared_executor()),
+      sole_leaderships_(std::make_unique<SoleLeaderships>(broker.config().node_id)),
       assigner_(broker),
       cluster_watch_(broker.environment(), broker.config()) {}
 
@@ -62,6 +64,9 @@ Result<std::unique_ptr<ClusterMember>> ClusterMember::open(Broker& broker, proto
   options.executor = &self.metadata_thread_;
   options.on_fatal = [&self](const Error& why) { self.fail(why); };
   options.skip_producer_ids = [&self] { self.allocate_producer_ids([](const auto& /*block*/) {}); };
+  options.on_local_copy_applied = [&self](const metadata::Image& image) {
+    self.sole_leaderships_->read_local_copy(image);
+  };
   // After the listeners, so that the heartbeat which this may trigger reports the new offset.
   options.on_published = [&self] {
     self.control_loop_->post([&self, image = self.observer_->image()] {
@@ -103,15 +108,18 @@ Result<void> ClusterMember::start(Broker::StartOptions options) {
 
 void ClusterMember::create_healer() {
   const Config& config = broker().config();
-  RepairContext context{config,
-                        broker().environment(),
-                        broker().logs(),
-                        network_,
-                        [this] { return observer_->image(); },
-                        [&config](const metadata::Image& image, const std::string& topic) {
-                          return configs::make_log_config(config, image, topic);
-                        },
-                        remote_tier_of(broker())};
+  RepairContext context{
+      config,
+      broker().environment(),
+      broker().logs(),
+      network_,
+      [this] { return observer_->image(); },
+      [&config](const metadata::Image& image, const std::string& topic) {
+        return configs::make_log_config(config, image, topic);
+      },
+      remote_tier_of(broker()),
+      quotas_.get(),
+      [this](const TopicPartition& partition) { return sole_leaderships_->contains(*observer_->image(), partition); }};
   ReplicaHealer::Hooks hooks;
   hooks.post = [this](std::function<void(const metadata::Image&)> task) {
     observer_->run_between_changes([this, task = std::move(task)](const metadata::Image& image) {
@@ -121,6 +129,10 @@ void ClusterMember::create_healer() {
   hooks.on_changed = [this](const TopicPartition& partition, const metadata::Image& image) {
     offer_log_to_coordinators(partition, image);
     offer_log_to_tiering(partition);
+    // An only replica is never reported as lost, but it may have restarted in another directory.
+    if (const metadata::PartitionState* state = image.partition(partition); state && state->replicas.size() == 1) {
+      control_loop_->post([this, partition] { assigner_.check(partition); });
+    }
     // Thousands of replicas may change at once, and the report costs as much as they are many.
     if (std::exchange(is_replication_update_due_, true)) return;
     observer_->run_between_changes([this](const metadata::Image&) {
@@ -178,6 +190,7 @@ void ClusterMember::apply(const metadata::ImageChange& change) {
   broker().security().apply(change);
   apply_dynamic_settings(change.before, *change.after);
   quotas_->apply(change);
+  sole_leaderships_->apply(change.delta);
   apply_to_partitions(change);
   isr_manager_->apply(change);
   fetchers_->apply(change);
@@ -196,6 +209,7 @@ Result<void> ClusterMember::recover(const std::shared_ptr<const metadata::Image>
   broker().security().on_image(image);
   broker().security().tls().finish_reload();
   quotas_->on_image(*image);
+  sole_leaderships_->confirm(*image);
 
   storage::LogManager::LoadCallbacks callbacks = load_callbacks(image, options_);
   callbacks.stop_requested = [this] { return is_stopping_.load(); };

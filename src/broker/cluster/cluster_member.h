@@ -37,6 +37,7 @@ class MetadataObserver;
 }
 class MemberRole;
 class ReplicaHealer;
+class SoleLeaderships;
 
 class ClusterMember final : public Role {
  public:
@@ -96,6 +97,7 @@ class ClusterMember final : public Role {
   std::unique_ptr<IsrManager> isr_manager_;
   std::unique_ptr<ReplicaFetchers> fetchers_;
   std::unique_ptr<ControllerSession> session_;
+  std::unique_ptr<SoleLeaderships> sole_leaderships_;
   std::unique_ptr<ReplicaHealer> healer_;
   DirectoryAssigner assigner_;
   std::atomic<std::int64_t> broker_epoch_ = -1;

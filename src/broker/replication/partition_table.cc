@@ -25,6 +25,10 @@ std::optional<Uuid> assigned_directory(const metadata::PartitionState& state, No
   return {};
 }
 
+bool has_offline_directory(const storage::LogManager& logs) {
+  return std::ranges::any_of(logs.directories(), [](const auto& directory) { return directory.offline.has_value(); });
+}
+
 }  // namespace
 
 PartitionTable::PartitionTable(NodeId this_node, storage::LogManager& logs, ConfigOf config_of, Logger& logger)
@@ -150,9 +154,11 @@ void PartitionTable::review(const TopicPartition& partition, const metadata::Ima
   const auto topic = image.topic(partition.topic);
   const metadata::PartitionState* state = image.partition(partition);
   if (state == nullptr || !holds_replica(*state, this_node_)) return;
-  if (find(partition)) {
-    healer()->admit(partition, topic->id, *state);
-  } else if (is_held(partition) || logs_.find(partition)) {
+  if (const std::shared_ptr<Partition> replica = find(partition)) {
+    if (healer()->admit(partition, topic->id, *state) && healer()->has_unsaved_epoch(partition)) {
+      apply_state(*replica, *state);
+    }
+  } else if (is_held(partition) || logs_.find(partition) || healer()->may_restart_empty(partition, image)) {
     add(*topic, partition.partition, *state, image, IsNew::no);
   } else if (failed_creations_.contains(partition)) {
     healer()->review_failed_creation(partition, *state);
@@ -179,8 +185,15 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   if (const auto failed = failed_creations_.find(name); failed != failed_creations_.end()) is_new = failed->second;
   if (is_new == IsNew::no && !logs_.find(name)) {
     if (const std::optional<std::string> why = why_no_log(state)) {
-      logger_.error("{} is not served because its log was not found: {}", name.to_string(), *why);
-      return set_failed(name, true);
+      // The log may still be in a directory that is offline.
+      const bool is_gone = healer() != nullptr && state.replicas.size() == 1 &&
+                           (!has_offline_directory(logs_) || healer()->may_restart_empty(name, image));
+      if (!is_gone || !healer()->give_up_only_replica(name, topic.id, *why, image)) {
+        logger_.error("{} is not served because its log was not found: {}{}", name.to_string(), *why,
+                      is_gone ? ". To restart it empty, run `cordwood recover-partition`" : "");
+        return set_failed(name, true);
+      }
+      is_new = IsNew::yes;
     }
   }
   auto log = find_or_create_log(topic, id, image, is_new);
@@ -215,6 +228,7 @@ void PartitionTable::apply_state(Partition& partition, const metadata::Partition
   const bool has_won_uncleanly = state.leader == this_node_ && state.leader_recovery_state != 0 &&
                                  state.leader_epoch != partition.leadership().leader_epoch;
   if (has_won_uncleanly) unclean_elections_.fetch_add(1, std::memory_order_relaxed);
+  if (healer() != nullptr && !healer()->prepare_leadership(partition, state)) return;
   if (Result<void> applied = partition.apply(state); !applied) {
     logger_.error("{}: {}", partition.name().to_string(), applied.error().message());
   }

@@ -64,9 +64,14 @@ std::string describe_replica(const SurveyedReplica& replica) {
                      replica.log->last_epoch);
 }
 
+bool is_only_replica_lost(const std::vector<SurveyedReplica>& replicas) {
+  return replicas.size() == 1 && replicas.front().is_reachable && !replicas.front().log;
+}
+
 std::string why_none_is_elected(const ReplicaChoice& choice) {
   if (choice.awaited == nullptr) {
-    return "no replica has a log that can be read. Start one of its brokers, or restore a replica from a backup";
+    return "no replica has a log that can be read. Start one of its brokers, replace a failed disk, or restore a "
+           "replica from a backup";
   }
   const SurveyedReplica& awaited = *choice.awaited;
   if (awaited.is_offline) {
@@ -127,6 +132,10 @@ void PartitionRecovery::print_plan() {
     } else if (is_held) {
       session_.out.print("{}: the offline replicas would be permitted to repair their logs with what is left.\n",
                          label_of(key));
+    } else if (is_only_replica_lost(partition.replicas)) {
+      session_.out.print(
+          "{}: if broker {} runs Cordwood and the log directory is gone, the partition would restart empty.\n",
+          label_of(key), partition.replicas.front().broker);
     } else {
       session_.out.print("{} would stay offline: {}.\n", label_of(key), why_none_is_elected(choice));
     }
@@ -170,6 +179,11 @@ void PartitionRecovery::permit_losses() {
     for (SurveyedReplica& replica : partition.replicas) {
       replica.accepts_loss = replica.is_reachable && survey.permit_loss(key, replica.broker);
       if (!replica.accepts_loss) continue;
+      if (is_only_replica_lost(partition.replicas)) {
+        session_.out.print("{}: broker {} has lost the only replica, and restarts it empty.\n", label_of(key),
+                           replica.broker);
+        continue;
+      }
       session_.out.print(
           "{}: broker {} repairs its log from the replicas that respond. Records that none of them has are lost.\n",
           label_of(key), replica.broker);

@@ -18,13 +18,14 @@ namespace {
 
 constexpr DurationMs kObserverMaintenanceInterval{60'000};
 
-MetadataReplicaOptions replica_options(const Config& config, const std::string& metadata_dir) {
-  MetadataReplicaOptions options{.metadata_dir = metadata_dir,
+MetadataReplicaOptions replica_options(const Config& config, const ObserverOptions& observer) {
+  MetadataReplicaOptions options{.metadata_dir = observer.metadata_dir,
                                  .log = {config.metadata_log_segment_bytes,
                                          config.metadata_log_segment_ms,
                                          {config.metadata_max_retention_bytes, config.metadata_max_retention_ms}},
                                  .snapshot_after_bytes = config.metadata_log_max_record_bytes_between_snapshots,
-                                 .snapshot_after_ms = config.metadata_log_max_snapshot_interval_ms};
+                                 .snapshot_after_ms = config.metadata_log_max_snapshot_interval_ms,
+                                 .on_local_copy_applied = observer.on_local_copy_applied};
   for (const ControllerAddress& controller : config.controllers) {
     if (controller.id) options.static_voters.push_back(*controller.id);
   }
@@ -39,7 +40,7 @@ class MetadataObserver::Impl : public std::enable_shared_from_this<Impl> {
   Impl(storage::LogEnvironment environment, const Config& config, protocol::ClientLoop& loop, ObserverOptions options)
       : environment_(std::move(environment)),
         options_(std::move(options)),
-        replica_options_(replica_options(config, options_.metadata_dir)),
+        replica_options_(replica_options(config, options_)),
         member_{.node_id = config.node_id, .metadata_dir = options_.metadata_dir, .log_dirs = config.log_dirs},
         loop_(loop),
         fetcher_(*environment_.clock, *environment_.logger, loop, controller_,

@@ -46,6 +46,9 @@ struct ObserverOptions {
   // Optional. Requests a block of producer ids from the controller and discards it, without waiting. It runs on the
   // metadata thread after an operator has accepted an older controller, until that has passed the ids in use.
   std::function<void()> skip_producer_ids;
+  // Optional. Runs at most once, on the metadata thread and before the first image, with the metadata as far as the
+  // local copy reached at start().
+  std::function<void(const Image&)> on_local_copy_applied;
 };
 
 class MetadataObserver final : public MetadataSource {

@@ -107,6 +107,8 @@ Result<void> MetadataReplica::apply_up_to(Offset high_watermark) {
   while (!unapplied_.empty()) {
     const record::BatchView batch(unapplied_.front());
     if (batch.last_offset() >= high_watermark) break;
+    if (batch.base_offset() == local_copy_end_ && options_.on_local_copy_applied)
+      options_.on_local_copy_applied(*image());
     TRY(loader_.apply(batch, "the cluster's metadata log"));
     bytes_since_snapshot_ += ByteCount{std::ssize(batch.bytes())};
     last_timestamp_ = batch.max_timestamp();

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -25,6 +26,8 @@ struct MetadataReplicaOptions {
   ByteCount snapshot_after_bytes{20 * MiB};
   DurationMs snapshot_after_ms{3'600'000};  // 0 turns it off
   std::vector<NodeId> static_voters;        // of controller.quorum.voters
+  // See ObserverOptions.
+  std::function<void(const Image&)> on_local_copy_applied;
 };
 
 class MetadataReplica {
@@ -76,6 +79,7 @@ class MetadataReplica {
   std::deque<ByteVector> unapplied_;  // the batches from loader_.end_offset() to the end of the log
   std::optional<BatchIdentity> last_applied_batch_;
   Offset high_watermark_{-1};
+  const Offset local_copy_end_ = position().end_offset;
   bool has_caught_up_ = false;
   bool reported_rejection_ = false;
 

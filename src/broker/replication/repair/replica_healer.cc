@@ -3,6 +3,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/configs/log/unclean_elections.h"
+#include "storage/checkpoint_file.h"
+#include "storage/directory_files.h"
 #include "storage/manager/held_logs.h"
 
 namespace cordwood::broker {
@@ -13,6 +16,27 @@ constexpr DurationMs kHealerReviewInterval{1'000};
 constexpr DurationMs kFullDiskMemory{2'500};
 // If all disks are full, the replicas would otherwise hand the partition round and round.
 constexpr DurationMs kFullLeaderPause{30'000};
+
+// A controller from a backup assigns epochs that the log has passed. Its earlier batches must not look corrupt then.
+void allow_lower_epoch(io::FileSystem& fs, storage::PartitionLog& log, LeaderEpoch epoch) {
+  if (epoch >= log.last_record_epoch().value_or(epoch)) return;
+  const auto allow = [end = next(log.log_end_offset())](storage::ReplicaHealth& health) {
+    health.unordered_below = std::max(health.unordered_below, end);
+  };
+  if (!log.integrity().save(fs, log.directory(), allow)) log.integrity().update(allow);
+}
+
+Result<void> save_epoch_start(io::FileSystem& fs, storage::PartitionLog& log, LeaderEpoch epoch) {
+  // An epoch from a restored controller would erase the entries of records that the log still has.
+  if (epoch < log.last_record_epoch().value_or(epoch)) return {};
+  TRY(log.begin_leader_epoch(epoch));
+  TRY(log.flush_up_to(log.recovery_point()));
+  // On a full disk, a flush leaves this file out.
+  const auto saved =
+      TRY(storage::read_epoch_checkpoint(fs, io::join(log.directory(), storage::kLeaderEpochCheckpoint)));
+  if (saved.empty() || saved.back().epoch != epoch) return Error{Errc::no_space, "the disk is full"};
+  return {};
+}
 
 }  // namespace
 
@@ -45,8 +69,10 @@ std::optional<storage::ReplicaHealth> ReplicaHealer::judge_missing_log(const Top
   if (state.replicas.size() == 1) return std::nullopt;
   const std::optional<storage::LogManager::LostLog> lost = context_.logs.take_lost_log(partition);
   if (decide_short_replica(state, us_, {}) == ShortVerdict::cured) return std::nullopt;
-  return storage::ReplicaHealth{
-      .is_short = true, .committed_end = lost ? lost->high_watermark : Offset{0}, .cause = "its log is missing"};
+  return storage::ReplicaHealth{.is_short = true,
+                                .committed_end = lost ? lost->high_watermark : Offset{0},
+                                .cause = "its log is missing",
+                                .flushed_end = lost ? lost->recovery_point : Offset{0}};
 }
 
 std::optional<storage::ReplicaHealth> ReplicaHealer::doubt_at_start(const metadata::PartitionState& state) const {
@@ -57,6 +83,10 @@ std::optional<storage::ReplicaHealth> ReplicaHealer::doubt_at_start(const metada
   }
   if (stopped_cleanly_ || is_led_by_other(state, us_) || !counts_as_complete(state, us_)) return std::nullopt;
   return storage::ReplicaHealth{.is_short = true, .cause = "its broker has crashed", .is_unproven = true};
+}
+
+bool ReplicaHealer::allows_unclean_election(const TopicPartition& partition) const {
+  return configs::allows_unclean_elections(context_.config, *context_.image(), partition.topic);
 }
 
 bool ReplicaHealer::admit(const TopicPartition& partition, Uuid topic_id, const metadata::PartitionState& state) {
@@ -93,6 +123,7 @@ bool ReplicaHealer::admit(const TopicPartition& partition, Uuid topic_id, const 
     history = {.served_in_epoch = served->leadership().leader_epoch};
   }
   history.has_caught_up = integrity.has_caught_up();
+  history.allows_unclean_election = allows_unclean_election(partition);
   const ShortVerdict verdict = decide_short_replica(state, us_, history);
   if (!health.needs_repair() && (verdict == ShortVerdict::cured || verdict == ShortVerdict::follow)) {
     return admit_short(*log, topic_id, state, history);
@@ -118,6 +149,74 @@ void ReplicaHealer::on_failed_creation(const TopicPartition& partition, Uuid top
 void ReplicaHealer::review_failed_creation(const TopicPartition& partition, const metadata::PartitionState& state) {
   if (const auto known = entries_.find(partition); known != entries_.end())
     report_again(partition, known->second, state);
+}
+
+bool ReplicaHealer::give_up_only_replica(const TopicPartition& partition, Uuid topic_id, const std::string& cause,
+                                         const metadata::Image& image) {
+  enter(partition, topic_id, ReplicaCondition::needs_operator, {.cause = cause}).is_only_replica = true;
+  if (!may_restart_empty(partition, image)) {
+    board_.set_progress(partition, ReplicaCondition::needs_operator,
+                        "there is no other replica. Bring the directory back, or run `cordwood recover-partition` to "
+                        "restart the partition empty");
+    return false;
+  }
+  leave(partition);
+  const std::string text =
+      "all records are lost with the log directory of the only replica. The partition restarts empty at offset 0, so "
+      "offsets will be reused";
+  logger().error("{}: {}", partition.to_string(), text);
+  board_.add(
+      {.time = context_.environment.clock->now(), .partition = partition, .text = text, .has_lost_records = true});
+  return true;
+}
+
+bool ReplicaHealer::may_restart_empty(const TopicPartition& partition, const metadata::Image& image) const {
+  const auto known = entries_.find(partition);
+  if (known == entries_.end() || !known->second.is_only_replica) return false;
+  return known->second.history.accepts_loss ||
+         configs::allows_unclean_elections(context_.config, image, partition.topic);
+}
+
+// A replica that is still away may have a history that was given up, and after a crash this one may have to lead. A
+// follower joins the ISR only once it has reached the start of the leader's epoch, so it can save that entry too.
+void ReplicaHealer::note_isr(Partition& partition, const metadata::PartitionState& state) {
+  if (!is_in_isr(state, us_)) {
+    outside_isr_.insert(partition.name());
+    return;
+  }
+  const bool has_joined = outside_isr_.erase(partition.name()) > 0 && is_led_by_other(state, us_) &&
+                          state.leader_epoch == partition.leadership().leader_epoch;
+  if (!has_joined || state.isr.size() == state.replicas.size() || partition.log()->integrity().is_short()) return;
+  // On a full disk, the follower's batches remain the only evidence.
+  save_epoch_start(*context_.environment.fs, *partition.log(), LeaderEpoch{state.leader_epoch}).has_value();
+}
+
+bool ReplicaHealer::prepare_leadership(Partition& partition, const metadata::PartitionState& state) {
+  const TopicPartition& name = partition.name();
+  note_isr(partition, state);
+  const bool is_retry = unsaved_epochs_.erase(name) > 0;
+  if (state.leader != us_ || state.replicas.size() == 1 || partition.leadership().leader == us_) return true;
+  allow_lower_epoch(*context_.environment.fs, *partition.log(), LeaderEpoch{state.leader_epoch});
+  if (state.leader_recovery_state != 0) may_lack_records_.insert(name);
+  if (!may_lack_records_.contains(name)) return true;
+
+  // Without a leader, no fetcher can move the log end any more.
+  metadata::PartitionState leaderless = state;
+  leaderless.leader.reset();
+  Result<void> saved = partition.apply(leaderless);
+  if (saved) saved = save_epoch_start(*context_.environment.fs, *partition.log(), LeaderEpoch{state.leader_epoch});
+  if (saved) {
+    may_lack_records_.erase(name);
+    if (is_retry) ++changes_;
+    return true;
+  }
+  if (!is_retry) {
+    logger().error("{} is not served until its {} is saved: {}; retrying every second", name.to_string(),
+                   storage::kLeaderEpochCheckpoint, saved.error().message());
+  }
+  unsaved_epochs_.insert(name);
+  review_all_later();
+  return false;
 }
 
 bool ReplicaHealer::admit_short(storage::PartitionLog& log, Uuid topic_id, const metadata::PartitionState& state,
@@ -184,6 +283,7 @@ void ReplicaHealer::keep_held(const TopicPartition& partition, Entry& entry, con
     };
     repairer_ = std::make_unique<LogRepairer>(context_, board_, std::move(*loop), on_released);
   }
+  entry.history.allows_unclean_election = allows_unclean_election(partition);
   repairer_->repair(partition, entry.history);
 }
 
@@ -227,10 +327,10 @@ void ReplicaHealer::review_all_later() {
   if (std::exchange(is_review_scheduled_, true)) return;
   const auto review_all = [this](const metadata::Image& image) {
     is_review_scheduled_ = false;
-    std::vector<TopicPartition> partitions;
+    std::vector<TopicPartition> partitions(unsaved_epochs_.begin(), unsaved_epochs_.end());
     for (const auto& [partition, entry] : entries_) partitions.push_back(partition);
     for (const TopicPartition& partition : partitions) review(partition, image);
-    if (!entries_.empty()) review_all_later();
+    if (!entries_.empty() || !unsaved_epochs_.empty()) review_all_later();
   };
   timers_.schedule(now() + to_ns(kHealerReviewInterval), [this, review_all] { hooks_.post(review_all); });
 }
@@ -243,6 +343,7 @@ bool ReplicaHealer::accept_loss(const TopicPartition& partition) {
     if (entry == entries_.end()) return;
     logger().warn("{}: the operator accepts the loss of what the reachable replicas lack", partition.to_string());
     entry->second.history.accepts_loss = true;
+    may_lack_records_.insert(partition);
     review(partition, image);
   });
   return true;
@@ -255,6 +356,8 @@ ReplicaHealer::Entry& ReplicaHealer::enter(const TopicPartition& partition, Uuid
   const auto [found, is_new] = entries_.try_emplace(partition, Entry{.topic_id = topic_id, .condition = condition});
   Entry& entry = found->second;
   const bool is_first_fault = health.has_evidence() && !std::exchange(entry.has_fault, true);
+  if (is_first_fault) may_lack_records_.insert(partition);
+  entry.is_only_replica = false;
   if (!is_new && entry.condition == condition && !is_first_fault) return entry;
   entry.condition = condition;
   ++changes_;
@@ -280,12 +383,17 @@ void ReplicaHealer::forget(const TopicPartition& partition) {
     if (context_.logs.held_logs().find(partition) == held) break;
   }
   full_disks_.erase(partition);
+  may_lack_records_.erase(partition);
+  unsaved_epochs_.erase(partition);
+  outside_isr_.erase(partition);
   leave(partition);
 }
 
 PartitionTable::Withheld ReplicaHealer::lost() const {
   PartitionTable::Withheld lost;
-  for (const auto& [partition, entry] : entries_) lost.emplace(entry.topic_id, partition.partition);
+  for (const auto& [partition, entry] : entries_) {
+    if (!entry.is_only_replica) lost.emplace(entry.topic_id, partition.partition);
+  }
   return lost;
 }
 

@@ -16,6 +16,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "broker/replication/repair/log_repairer.h"
@@ -51,6 +52,18 @@ class ReplicaHealer {
                           const Error& why);
   // Repeats that report if the replica is in the ISR nevertheless.
   void review_failed_creation(const TopicPartition& partition, const metadata::PartitionState& state);
+  // Call it instead of admit() when the log directory of a partition's only replica is gone. Returns whether the
+  // replica may restart empty, and then reports the loss. Otherwise the replica waits for that directory, or for
+  // permission.
+  bool give_up_only_replica(const TopicPartition& partition, Uuid topic_id, const std::string& cause,
+                            const metadata::Image& image);
+  // Whether such a replica has that permission, from the operator or from unclean.leader.election.enable.
+  bool may_restart_empty(const TopicPartition& partition, const metadata::Image& image) const;
+  // Call it before an admitted replica takes a state. A leader that may have given up records must first save where its
+  // epoch begins, because that tells the abandoned history from the new one after a crash. If that fails, it returns
+  // false, and the replica is left without a leader until a review succeeds.
+  bool prepare_leadership(Partition& partition, const metadata::PartitionState& state);
+  bool has_unsaved_epoch(const TopicPartition& partition) const { return unsaved_epochs_.contains(partition); }
   // Call it before the replica's log is removed. It waits for the step of a repair that is writing to the disk.
   void forget(const TopicPartition& partition);
   // Whether the logs that admit() gets were just loaded. That holds for the first image, and for logs that load late.
@@ -74,6 +87,7 @@ class ReplicaHealer {
     bool has_fault = false;  // beyond a full disk, or the doubt that any crash raises
     bool was_stale = false;
     std::optional<MonotonicNs> reported_again_at;
+    bool is_only_replica = false;  // the metadata keeps its directory, which may return
   };
   struct FullDisk {
     MonotonicNs seen_at;
@@ -82,6 +96,8 @@ class ReplicaHealer {
   };
 
   std::optional<storage::ReplicaHealth> doubt_at_start(const metadata::PartitionState& state) const;
+  bool allows_unclean_election(const TopicPartition& partition) const;
+  void note_isr(Partition& partition, const metadata::PartitionState& state);
   void watch(storage::PartitionLog& log);
   void on_event(const TopicPartition& partition, storage::LogIntegrity::Event event, const metadata::Image& image);
   void review(const TopicPartition& partition, const metadata::Image& image);
@@ -106,9 +122,12 @@ class ReplicaHealer {
   const bool stopped_cleanly_;
   bool is_starting_ = true;
   bool is_review_scheduled_ = false;
-  std::uint64_t changes_ = 0;  // of entries_
+  std::uint64_t changes_ = 0;  // of entries_ and unsaved_epochs_
   std::map<TopicPartition, Entry> entries_;
   std::map<TopicPartition, FullDisk> full_disks_;
+  std::set<TopicPartition> may_lack_records_;  // since a fault or an accepted loss, and until the next leadership
+  std::set<TopicPartition> unsaved_epochs_;    // elected, but not serving yet
+  std::set<TopicPartition> outside_isr_;
   RepairBoard board_;
   std::unique_ptr<LogRepairer> repairer_;  // null until the first repair
 };

@@ -3,25 +3,11 @@
 #include <variant>
 
 #include "base/check.h"
-#include "base/text/strings.h"
-#include "broker/configs/broker_configs.h"
+#include "broker/configs/log/unclean_elections.h"
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/delta_operations.h"
 
 namespace cordwood::broker::metadata::cluster {
-namespace {
-
-bool allows_unclean_elections(const Config& config, const Image& image, const std::string& topic) {
-  const std::string key = "unclean.leader.election.enable";
-  const ConfigValues& overrides = image.config({ResourceType::topic, topic});
-  if (const auto own = overrides.find(key); own != overrides.end()) {
-    return equals_ignoring_case(java_trimmed(own->second), "true");
-  }
-  const std::optional<configs::ConfigValue> value = configs::effective_broker_value(config, image, key);
-  return value && value->integer != 0;
-}
-
-}  // namespace
 
 PartitionState Draft::partition(const TopicState& topic, PartitionId index) const {
   const std::map<Uuid, TopicDelta>& topics = delta_.changes().topics;
@@ -36,7 +22,7 @@ const ElectionSettings& Draft::settings(const TopicState& topic) {
   const auto [at, is_new] = settings_.try_emplace(topic.id);
   if (is_new) {
     at->second = {configs::make_log_config(config_, base_, topic.name).min_insync_replicas,
-                  allows_unclean_elections(config_, base_, topic.name)};
+                  configs::allows_unclean_elections(config_, base_, topic.name)};
   }
   return at->second;
 }
