@@ -15,7 +15,7 @@ ONE_FILE_PER_API = "broker/handlers"
 # header with its .cc file, or for a single file.
 LAYERS = {
     "storage": [
-        "index segment producer recovery health",
+        "index segment producer recovery health manifest plan",
         "log repair",
         "cleaner check",
         "manager",

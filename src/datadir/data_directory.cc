@@ -19,6 +19,8 @@
 #include "datadir/remote/tiering_settings.h"
 #include "datadir/unserved_partitions.h"
 #include "storage/checkpoint_file.h"
+#include "storage/java_properties.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/recovery/remote_epoch_file.h"
 #include "storage/java_properties.h"
@@ -78,7 +80,10 @@ class DirectoryReading {
           if (at == offsets.end()) return std::nullopt;
           return at->second;
         };
-        partition.log_start = look_up(starts);
+        const storage::CheckedLogStart start =
+            storage::check_log_start(storage::read_log_manifest(fs_, partition.directory), look_up(starts));
+        if (!start.warning.empty()) data_.warnings.push_back(fmt::format("{}: {}", partition.directory, start.warning));
+        partition.log_start = start.entry;
         partition.recovery_point = look_up(recovery);
         partition.high_watermark = look_up(committed);
         partition.cleaned_to = look_up(cleaned);

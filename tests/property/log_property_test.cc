@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "../seeds.h"
+#include "storage/log/state/manifest_keeper.h"
 #include "storage/log_testing.h"
 
 namespace cordwood::storage {
@@ -168,6 +169,7 @@ class LogAgainstModel {
   void restart(StopKind stop) {
     if (stop == StopKind::clean) log_->close_cleanly().value();
     options_.last_stop = stop;
+    log_->manifest().prepare_checkpoint().value();
     options_.log_start_checkpoint = log_->log_start_offset();
     options_.recovery_point_checkpoint = log_->recovery_point_to_checkpoint();
     options_.high_watermark_checkpoint = log_->high_watermark();

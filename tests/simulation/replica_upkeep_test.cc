@@ -6,6 +6,7 @@
 #include "protocol/messages/delete_records.h"
 #include "record/builder.h"
 #include "storage/directory_files.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::broker::simulation::replica_upkeep_test {
 namespace {
@@ -167,8 +168,7 @@ TEST_F(DeletionTest, AFollowerSavesTheLogStartBeforeTheDeletionIsAcknowledged) {
   ASSERT_EQ(delete_records(17).error_code, ErrorCode::NONE);
   for (const int node : {1, 2, 3}) cluster_.machine(node).crash(Crash::process);
   for (const int node : {2, 3}) {
-    EXPECT_EQ(storage::read_offset_checkpoint(disk(node), "/data/log-start-offset-checkpoint").value().at(orders_),
-              Offset{17});
+    EXPECT_EQ(storage::read_log_manifest(disk(node), "/data/orders-0").value().log_start, Offset{17});
   }
 }
 

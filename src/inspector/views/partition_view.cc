@@ -19,6 +19,7 @@
 #include "storage/check/partition_check.h"
 #include "storage/checkpoint_file.h"
 #include "storage/health/replica_health.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/producer/producer_state.h"
@@ -51,6 +52,7 @@ struct NamedFile {
 
 api::FileKind kind_of_file(const NamedFile& file) {
   using storage::SegmentFileKind;
+  if (file.name == storage::kLogManifestFile) return api::FileKind::other;
   if (file.parsed.state == storage::SegmentFileState::deleted || file.name.ends_with(storage::kDeletedSuffix)) return api::FileKind::deleted;
   if (file.parsed.state != storage::SegmentFileState::current) return api::FileKind::cleaned;
   if (!file.parsed.offset && file.parsed.kind != SegmentFileKind::other) return api::FileKind::other;
@@ -116,6 +118,9 @@ std::string what_it_is(const PartitionAt& at, const NamedFile& file, api::FileKi
     case api::FileKind::damaged: return "Data that recovery removed from the log and saved.";
     case api::FileKind::other: break;
   }
+  if (file.name == storage::kLogManifestFile)
+    return "A checksummed record of the log start and the closed segments. It is in use; its suffix makes Apache Kafka "
+           "delete it instead of leaving it out of date.";
   if (file.name == storage::kReplicaHealthFile) return "The faults of this replica, and the gaps that no replica can fill.";
   if (file.name == storage::kRemoteEpochCheckpoint) return "The leader epochs of the records that are only in remote storage.";
   if (storage::is_odd(file.parsed))

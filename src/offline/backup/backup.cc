@@ -31,6 +31,7 @@
 #include "storage/directory_files.h"
 #include "storage/index/offset_index.h"
 #include "storage/index/time_index.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/batch_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -353,6 +354,13 @@ class Backup {
     } else {
       // Every other file may have been replaced by a rename since the listing, so its size from then means nothing.
       done = copy_file(session_.files, task.from, to, task.is_active || task.is_closed ? task.size : kWholeFile);
+    }
+    if (done && data_.in_use() && io::file_name(to) == storage::kLogManifestFile) {
+      // The segments are copied at other moments, so only the log start holds for the copy.
+      const auto mode = mode_for_copy(session_.files, to, CopyUse::backup);
+      TRY(storage::unlist_segments(session_.files, io::Path(io::parent_of(to)), Offset{0}, Offset{INT64_MAX}));
+      done = copy_file(session_.files, to, {}, kWholeFile);
+      if (done) TRY(set_mode(to, mode));
     }
     if (!done && done.error().code == Errc::not_found) {
       task.is_gone = true;

@@ -28,6 +28,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/log/retention.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/recovery/orphaned_aborts.h"
 #include "storage/segment/segment_file_name.h"
@@ -361,7 +362,8 @@ Result<void> keep_log_start(io::FileSystem& fs, const Imported& source, const St
     return log.advance_log_start(stored->start);
   }
   if (!source.is_served()) return {};
-  const auto starts = TRY(storage::read_offset_checkpoint(fs, io::join(source.log_dir, storage::kLogStartCheckpoint)));
+  auto starts = TRY(storage::read_offset_checkpoint(fs, io::join(source.log_dir, storage::kLogStartCheckpoint)));
+  storage::correct_log_start(fs, source.log_dir, source.partition, starts);
   const auto start = starts.find(source.partition);
   if (start == starts.end()) return {};
   log.set_high_watermark(log.log_end_offset());

@@ -14,6 +14,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/health/replica_health.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::offline {
 namespace {
@@ -42,13 +43,14 @@ io::Path directory_for_replica(io::FileSystem& fs, const broker::metadata::Parti
 // Records that either side has deleted stay deleted.
 Result<void> raise_log_start(io::FileSystem& fs, const TopicPartition& partition, const io::Path& source_dir,
                              const io::Path& log_dir) {
-  const auto saved = TRY(storage::read_offset_checkpoint(fs, io::join(source_dir, storage::kLogStartCheckpoint)));
-  const auto start = saved.find(partition);
-  if (start == saved.end()) return {};
+  auto saved = TRY(storage::read_offset_checkpoint(fs, io::join(source_dir, storage::kLogStartCheckpoint)));
+  storage::correct_log_start(fs, source_dir, partition, saved);
   const io::Path path = io::join(log_dir, storage::kLogStartCheckpoint);
   storage::OffsetsByPartition log_starts = TRY(storage::read_offset_checkpoint(fs, path));
-  log_starts[partition] =
-      log_starts.contains(partition) ? std::max(log_starts[partition], start->second) : start->second;
+  if (!saved.contains(partition) && !log_starts.contains(partition)) return {};
+  Offset& start = log_starts.try_emplace(partition, Offset{0}).first->second;
+  if (saved.contains(partition)) start = std::max(start, saved.at(partition));
+  TRY(storage::set_listed_log_start(fs, io::join(log_dir, partition.to_string()), start));
   return storage::write_offset_checkpoint(fs, path, log_starts);
 }
 
@@ -61,9 +63,9 @@ Result<void> add_short_replica(io::FileSystem& fs, const TopicPartition& partiti
   health.add({.is_short = true, .cause = "restored from a backup", .may_diverge = true});
   TRY(storage::add_replica_faults(fs, target, health));
   TRY(copy(partition, target));
-  TRY(copy_file_modes(fs, source, target));
   TRY(fs.sync_directory(log_dir));
-  return raise_log_start(fs, partition, io::Path(io::parent_of(source)), log_dir);
+  TRY(raise_log_start(fs, partition, io::Path(io::parent_of(source)), log_dir));
+  return copy_file_modes(fs, source, target);
 }
 
 }  // namespace

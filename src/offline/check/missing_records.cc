@@ -7,6 +7,7 @@
 
 #include "broker/directory_claim.h"
 #include "storage/directory_files.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -125,8 +126,10 @@ Checkpoints Checkpoints::read(io::FileSystem& fs, const io::Path& log_dir) {
     return entries ? *std::move(entries) : storage::OffsetsByPartition();
   };
   const auto marker = storage::read_clean_shutdown(fs, log_dir);
-  return {offsets(storage::kRecoveryPointCheckpoint), offsets(storage::kReplicationCheckpoint),
-          offsets(storage::kLogStartCheckpoint), marker && marker->has_value(), offsets(storage::kCleanerCheckpoint)};
+  storage::OffsetsByPartition starts = offsets(storage::kLogStartCheckpoint);
+  storage::correct_log_starts(fs, log_dir, starts);
+  return {offsets(storage::kRecoveryPointCheckpoint), offsets(storage::kReplicationCheckpoint), std::move(starts),
+          marker && marker->has_value(), offsets(storage::kCleanerCheckpoint)};
 }
 
 std::optional<Offset> Checkpoints::end_offset(const TopicPartition& partition) const {

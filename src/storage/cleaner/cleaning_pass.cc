@@ -53,7 +53,6 @@ class CleaningPass {
     }
     TRY(remove_leftovers());
     TRY(rewrite_up_to(result.end));
-    if (log_.integrity().is_watched()) list_clean_segments(*env_.fs, log_, result.end);
     return result;
   }
 

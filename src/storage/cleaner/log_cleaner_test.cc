@@ -220,7 +220,7 @@ TEST(LogCleaner, AFullDiskIsNoFailureOfTheDirectory) {
   c.start();
   a = c.manager->find(kA);
   a->set_high_watermark(a->log_end_offset());
-  faulty.arm({.counted = io::FileCall::write, .fail_at = 1, .sys_errno = 28});
+  faulty.arm({.counted = io::FileCall::write, .fail_at = 1, .repeat = io::Fault::Repeat::from_then_on, .sys_errno = 28});
   EXPECT_FALSE(c.cleaner().clean_once());
   faulty.disarm();
   EXPECT_EQ(c.cleaner().status(kA)->last_error->code, Errc::no_space);

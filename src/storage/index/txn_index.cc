@@ -6,6 +6,8 @@
 #include <array>
 #include <numeric>
 
+#include "storage/index/txn_checksums.h"
+
 namespace cordwood::storage {
 namespace {
 
@@ -32,10 +34,13 @@ AbortedEntry read_aborted_entry(ByteReader& reader) {
 
 // Reads the entries from number `first` on through `buffer`, which has the size of `into` in the file. Returns how many
 // there were.
-Result<std::size_t> read_txn_entries(const io::File& file, std::int64_t first, ReadMode mode, MutableBytesView buffer,
-                                     std::span<AbortedEntry> into) {
+Result<std::size_t> read_txn_entries(const io::File& file, const TxnChecksums* checksums, std::int64_t first,
+                                     ReadMode mode, MutableBytesView buffer, std::span<AbortedEntry> into) {
   const std::size_t size = TRY(mode == ReadMode::may_wait ? file.read_at(position_of(first), buffer)
                                                           : file.read_at_if_cached(position_of(first), buffer));
+  if (checksums != nullptr && !checksums->matches(static_cast<std::size_t>(first), into.size(), buffer.first(size))) {
+    return Error{Errc::corrupt, fmt::format("{} has changed since it was written or verified", file.path())};
+  }
   ByteReader reader(buffer.first(size));
   const std::size_t count = size / TxnIndex::kEntrySize;
   for (std::size_t i = 0; i < count; ++i) {
@@ -78,20 +83,27 @@ Result<std::unique_ptr<TxnIndex>> TxnIndex::open(io::FileSystem& fs, const io::P
   return std::unique_ptr<TxnIndex>(new TxnIndex(std::move(file), size.value / kEntrySize));
 }
 
-Result<std::vector<AbortedEntry>> TxnIndex::entries() const { return entries(ReadMode::may_wait); }
+void TxnIndex::guard_with(std::shared_ptr<TxnChecksums> checksums) {
+  checksums_ = std::move(checksums);
+  count_.store(checksums_->count(), std::memory_order_release);
+}
+
+Result<std::vector<AbortedEntry>> TxnIndex::entries() const {
+  return entries(ReadMode::may_wait);
+}
 
 Result<std::vector<AbortedEntry>> TxnIndex::entries(ReadMode mode) const {
   std::vector<AbortedEntry> entries;
   ByteVector bytes(static_cast<std::size_t>(position_of(count_.load(std::memory_order_acquire)).value));
   entries.resize(bytes.size() / kEntrySize);
-  entries.resize(TRY(read_txn_entries(*file_, 0, mode, bytes, entries)));
+  entries.resize(TRY(read_txn_entries(*file_, checksums_.get(), 0, mode, bytes, entries)));
   return entries;
 }
 
 Result<std::size_t> TxnIndex::read_entries(std::int64_t first, ReadMode mode, std::span<AbortedEntry> into) const {
   std::array<std::byte, kTxnBlockEntries * kEntrySize> buffer;
-  const std::size_t count =
-      TRY(read_txn_entries(*file_, first, mode, MutableBytesView(buffer).first(into.size() * kEntrySize), into));
+  const std::size_t count = TRY(read_txn_entries(*file_, checksums_.get(), first, mode,
+                                                 MutableBytesView(buffer).first(into.size() * kEntrySize), into));
   // A truncation lowers the count before it shortens the file.
   if (count < into.size() && first + static_cast<std::int64_t>(count) < count_.load(std::memory_order_acquire)) {
     return Error{Errc::corrupt, fmt::format("{} has lost its last entries", file_->path())};
@@ -154,10 +166,12 @@ Result<void> TxnIndex::reserve(std::int64_t entries) {
 Result<void> TxnIndex::append(const AbortedEntry& entry) {
   const std::int64_t count = count_.load(std::memory_order_relaxed);
   if (count > 0) {
-    std::byte raw[8];
-    TRY(file_->read_at(position_of(count - 1) + ByteCount{18}, raw));
-    const Offset last{load_be<std::int64_t>(raw, 0)};
-    if (entry.last_offset <= last) {
+    std::array<std::byte, kEntrySize> raw{};
+    TRY(file_->read_at(position_of(count - 1), raw));
+    const Offset last{load_be<std::int64_t>(raw, 18)};
+    // An entry that has changed on the disk must not fail the append. The next read has it rebuilt.
+    const bool is_intact = !checksums_ || checksums_->matches(static_cast<std::size_t>(count - 1), 1, raw);
+    if (is_intact && entry.last_offset <= last) {
       return Error{Errc::out_of_range, fmt::format("the marker at offset {} is not after the marker at offset {} in {}",
                                                    entry.last_offset, last, file_->path())};
     }
@@ -165,6 +179,7 @@ Result<void> TxnIndex::append(const AbortedEntry& entry) {
   ByteWriter writer;
   write_entry(writer, entry);
   TRY(file_->write_at(position_of(count), writer.view()));
+  if (checksums_) checksums_->append(writer.view());
   max_marker_.store(entry.last_offset.value, std::memory_order_release);
   count_.store(count + 1, std::memory_order_release);
   return {};
@@ -177,12 +192,14 @@ Result<void> TxnIndex::truncate_to(Offset target) {
     ++kept;
   }
   count_.store(kept, std::memory_order_release);
+  if (checksums_) checksums_->truncate(kept);
   reserved_ = {};
   return file_->truncate(position_of(kept) - FilePosition{0});
 }
 
 Result<void> TxnIndex::reset() {
   count_.store(0, std::memory_order_release);
+  if (checksums_) checksums_->truncate(0);
   reserved_ = {};
   return file_->truncate(ByteCount{0});
 }

@@ -37,6 +37,8 @@ ByteVector encode_txn_index(std::span<const AbortedEntry> entries);
 // The entries of such a file. Errors: corrupt if the last entry is incomplete; unsupported for another version than 0.
 Result<std::vector<AbortedEntry>> decode_txn_index(BytesView bytes);
 
+class TxnChecksums;
+
 class TxnIndex {
  public:
   static constexpr std::int64_t kEntrySize = 34;
@@ -44,7 +46,13 @@ class TxnIndex {
   static Result<std::unique_ptr<TxnIndex>> open(io::FileSystem& fs, const io::Path& path,
                                                 io::OpenMode mode = io::OpenMode::create);
 
-  // Has the disk keep room for so many further entries, so that the next appends cannot meet a full one. Errors: io, no_space.
+  // Internal. From here on, reads fail with Errc::corrupt unless they match `checksums`, and writes update them. Call
+  // it before the index is shared.
+  void guard_with(std::shared_ptr<TxnChecksums> checksums);
+  bool empty() const { return count_.load(std::memory_order_acquire) == 0; }
+
+  // Has the disk keep room for so many further entries, so that the next appends cannot meet a full one. Errors: io,
+  // no_space.
   Result<void> reserve(std::int64_t entries);
   // Errors: io; out_of_range when the marker does not lie behind that of the last entry.
   Result<void> append(const AbortedEntry& entry);
@@ -70,7 +78,8 @@ class TxnIndex {
   Result<std::int64_t> search_start(Offset from, std::int64_t count, ReadMode mode) const;
 
   const std::shared_ptr<io::File> file_;
-  ByteCount reserved_;  // the writer's: the disk has room for so much of the file
+  std::shared_ptr<TxnChecksums> checksums_;  // may be null
+  ByteCount reserved_;                       // the writer's: the disk has room for so much of the file
   std::atomic<std::int64_t> count_;
   // No marker is above this offset. The first append or search that sees the last entry replaces kUnknownMarker.
   static constexpr std::int64_t kUnknownMarker = INT64_MAX;

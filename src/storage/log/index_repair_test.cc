@@ -4,6 +4,7 @@
 #include "storage/check/partition_check.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::storage::index_repair_test {
 namespace {
@@ -276,6 +277,7 @@ TEST(IndexRepair, ALostTransactionIndexComesBackThoughRetentionTookTheFirstRecor
     append_marker(*log, 7, true);
     log->close_cleanly().value();
   }
+  unlist_segments(*world.fs, kDirectory, Offset{0}, Offset{1}).value();
   for (const std::string& name : names_in(*world.fs, kDirectory)) {
     if (name.starts_with("00000000000000000000.")) world.fs->remove_file(io::join(kDirectory, name)).value();
   }

@@ -13,6 +13,7 @@
 #include "storage/health/log_integrity.h"
 #include "storage/log/log_parts.h"
 #include "storage/log/maintenance/index_rebuilder.h"
+#include "storage/log/state/manifest_keeper.h"
 #include "storage/log/tiering/log_tiering.h"
 #include "storage/recovery/log_loader.h"
 
@@ -28,6 +29,18 @@ bool has_findings(const RecoveryReport& report) {
 
 struct PartitionLog::Impl : LogParts {
   using LogParts::LogParts;
+
+  // The manifest omits a small active segment, so a load leaves its transaction index unverified. This catches up once
+  // the segment has grown, while its bytes are few and cached. After an error, the first reader tries again.
+  void verify_grown_segment() {
+    const std::shared_ptr<Segment> segment = small_at_load.lock();
+    if (segment && segment->size() >= ManifestKeeper::kMinRecordedActiveSize && !has_verified_grown.exchange(true)) {
+      verifier.verify(*segment).has_value();
+    }
+  }
+
+  std::weak_ptr<Segment> small_at_load;  // constant after open()
+  std::atomic<bool> has_verified_grown{false};
   LogTiering tiering{*this};
   std::unique_ptr<const RecoveryReport> report;  // null if the load found nothing
 };
@@ -38,8 +51,18 @@ PartitionLog::~PartitionLog() = default;
 Result<std::shared_ptr<PartitionLog>> PartitionLog::open(LogEnvironment environment, io::Path directory,
                                                          TopicPartition partition, OpenOptions options,
                                                          RecoveryReport* report) {
+  const auto load_manifest = [&] { return load_log_manifest(*environment.fs, directory); };
+  Result<LogManifest> manifest = with_room(environment.open_files.get(), load_manifest);
+  if (!manifest && is_shortage(manifest.error())) return manifest.error();
+  if (manifest && !options.is_metadata_log) {
+    const CheckedLogStart start = check_log_start(*manifest, options.log_start_checkpoint);
+    if (!start.warning.empty()) environment.logger->warn("{}: {}", directory, start.warning);
+    options.log_start_checkpoint = start.entry.value_or(Offset{0});
+  }
   RecoveryReport findings;
   LoadedLog loaded = TRY(load_log(environment, directory, options, findings));
+  // A recovery may have changed it.
+  if (manifest && has_findings(findings)) manifest = with_room(environment.open_files.get(), load_manifest);
   // An empty segment before the active one may have lost markers.
   for (const std::shared_ptr<Segment>& segment : loaded.segments) {
     if (segment->empty() && segment != loaded.segments.back()) segment->distrust_txn_index();
@@ -47,6 +70,12 @@ Result<std::shared_ptr<PartitionLog>> PartitionLog::open(LogEnvironment environm
   std::shared_ptr<PartitionLog> log(new PartitionLog());
   log->impl_ = std::make_unique<Impl>(std::move(environment), std::move(partition), std::move(directory), options,
                                       std::move(loaded));
+  if (Impl& impl = *log->impl_; !options.is_metadata_log) {
+    const auto first_base = [&impl] { return impl.retention.first_segment_base(); };
+    TRY(log->manifest().start({&impl.segments, &impl.durability, first_base}, manifest));
+    const std::shared_ptr<Segment> active = log->segment_list()->back();
+    if (!active->txn_checksum() && active->size() < ManifestKeeper::kMinRecordedActiveSize) impl.small_at_load = active;
+  }
   if (report != nullptr) *report = findings;
   log->integrity().set_fresh_from(log->log_end_offset());
   if (has_findings(findings)) log->impl_->report = std::make_unique<const RecoveryReport>(std::move(findings));
@@ -60,6 +89,10 @@ const RecoveryReport& PartitionLog::recovery() const {
 
 LogIntegrity& PartitionLog::integrity() const {
   return impl_->context.integrity();
+}
+
+ManifestKeeper& PartitionLog::manifest() const {
+  return impl_->context.manifest();
 }
 
 LogTiering& PartitionLog::tiering() const {
@@ -267,7 +300,13 @@ Result<void> PartitionLog::flush() {
   return flush_up_to(log_end_offset());
 }
 Result<void> PartitionLog::flush_up_to(Offset offset) {
-  return impl_->flusher.flush_and_report(offset, FlushScope::everything);
+  TRY(impl_->flusher.flush_and_report(offset, FlushScope::everything));
+  Result<void> listed = manifest().update();
+  if (!listed) {
+    impl_->context.lifecycle().fail(listed.error());
+    impl_->context.listeners().notify_failure(listed.error());
+  }
+  return listed;
 }
 Result<void> PartitionLog::flush_records() {
   return impl_->flusher.flush_and_report(log_end_offset(), FlushScope::records);
@@ -285,16 +324,20 @@ Offset PartitionLog::recovery_point_to_checkpoint() const {
 // --- life cycle ---
 
 Result<void> PartitionLog::begin_close() {
+  impl_->verify_grown_segment();
   return impl_->flusher.begin_close();
 }
 
 Result<void> PartitionLog::close_cleanly() {
-  return impl_->flusher.close_cleanly();
+  impl_->verify_grown_segment();
+  TRY(impl_->flusher.close_cleanly());
+  return manifest().update_after_close();
 }
 
 void PartitionLog::close_abruptly() {
   impl_->context.lifecycle().fail(Error{Errc::closed, "the log was closed"});
   AppendLock lock(impl_->segments.locks());
+  const MutexLock manifest_lock(manifest().mutex());  // Waits for a write that has begun.
   // The disk may have failed, so no file is opened.
   for (const auto& segment : impl_->segments.list()) segment->detach_ranges(ReadMode::cached_only);
   impl_->segments.withdraw();
@@ -375,6 +418,7 @@ Result<bool> PartitionLog::check_files() {
 }
 void PartitionLog::check_recent_appends() {
   impl_->missing_files.check_recent_appends();
+  impl_->verify_grown_segment();
 }
 
 // --- the cleaner and the mover ---

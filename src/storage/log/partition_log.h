@@ -46,6 +46,7 @@ class LoadGuard;
 class LogIntegrity;
 class LogTiering;
 class LookupTrace;
+class ManifestKeeper;
 class OpenFiles;
 class Segment;
 using SegmentList = std::vector<std::shared_ptr<Segment>>;
@@ -85,10 +86,13 @@ class LoadWatch {
   virtual void stopped_at(Offset /*recovery_point*/) {}
 };
 
+struct LoadSuspicion;
+struct RecoveryReport;
+
 struct OpenOptions {
   LogConfig config;
   ProducerStateConfig producer;
-  Offset log_start_checkpoint{0};
+  Offset log_start_checkpoint{0};  // the log's manifest overrides it
   Offset recovery_point_checkpoint{0};
   Offset high_watermark_checkpoint{0};
   StopKind last_stop = StopKind::unclean;
@@ -99,6 +103,9 @@ struct OpenOptions {
   // deleting it. Freeing a file's blocks can take longer than the rest of a small recovery. Called during open() only.
   const std::function<void(const io::Path&)>* delete_later = nullptr;
   LoadGuard* guard = nullptr;  // for a partition with other replicas; during open() only
+  // For a log without other replicas. The load calls it before it cuts readable batches or passes a lost segment.
+  Result<void> (*recover_alone)(const LogEnvironment&, const io::Path&, const OpenOptions&, LoadSuspicion&,
+                                RecoveryReport&) = nullptr;
 };
 
 // What recovery did to one log, for the log line, `explain` and the tests.
@@ -354,8 +361,9 @@ class PartitionLog : public std::enable_shared_from_this<PartitionLog> {
   // wait for the disk, and returns false instead.
   bool remembers_batch_of(ProducerId producer) const;
   const RecoveryReport& recovery() const;
-  LogIntegrity& integrity() const;  // internal
-  LogTiering& tiering() const;      // internal; see storage/log/tiering/log_tiering.h
+  LogIntegrity& integrity() const;   // internal
+  ManifestKeeper& manifest() const;  // internal
+  LogTiering& tiering() const;       // internal; see storage/log/tiering/log_tiering.h
 
   // Called after the log end or the recovery point moved because of a roll: LogManager flushes in the background.
   void on_roll(std::function<void(Offset new_base)> callback);

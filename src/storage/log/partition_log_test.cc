@@ -1,6 +1,7 @@
 #include "storage/log/partition_log.h"
 
 #include "storage/log_testing.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::storage::partition_log_test {
 namespace {
@@ -612,6 +613,7 @@ TEST(PartitionLog, ALogThatEndsBelowItsStartBeginsAnewThere) {
   }
   OpenOptions options = small_segments();
   options.log_start_checkpoint = {25};
+  remove_log_manifest(*world.fs, kDirectory).value();
   auto log = open_log(world, options);
   EXPECT_EQ(log->log_start_offset(), Offset{25});
   EXPECT_EQ(log->log_end_offset(), Offset{25});
@@ -629,6 +631,7 @@ TEST(PartitionLog, LoadingClampsItsCheckpoints) {
   }
   OpenOptions options = small_segments();
   options.log_start_checkpoint = {3};
+  remove_log_manifest(*world.fs, kDirectory).value();
   options.high_watermark_checkpoint = {1};
   EXPECT_EQ(open_log(world, options)->high_watermark(), Offset{3});
   options.high_watermark_checkpoint = {100};

@@ -222,7 +222,9 @@ TEST(ReplicatedLogPowerCut, LeavesAPrefixOfTheOldOrTheNewLogWithTheRightEpochs) 
 
   for (std::size_t seed = 0; seed < cuts.size(); ++seed) {
     SCOPED_TRACE(seed);
-    const Manager after({cuts[seed].disk.get(), &world.clock, &world.random, &world.logger});
+    MemoryLogger logger;
+    const Manager after({cuts[seed].disk.get(), &world.clock, &world.random, &logger});
+    SCOPED_TRACE(testing::PrintToString(logger.lines()));
     if (const std::optional<Offset> gap = after.log->recovery().unflushed_gap) {
       EXPECT_TRUE(cuts[seed].is_after_truncation) << "only unflushed appends can leave a gap";
       after.logs->truncate_as_follower({"t", {0}}, *gap).value();

@@ -5,6 +5,7 @@
 #include "base/executor.h"
 #include "storage/manager/log_manager.h"
 #include "storage/log_testing.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/segment.h"
 
 namespace cordwood::storage::segment_removal_test {
@@ -30,7 +31,7 @@ void fill(PartitionLog& log) {
 std::vector<std::string> deleted_in(io::FileSystem& fs, const io::Path& directory = kDirectory) {
   std::vector<std::string> names;
   for (const std::string& name : names_in(fs, directory)) {
-    if (name.ends_with(".deleted")) names.push_back(name);
+    if (name.ends_with(".deleted") && name != kLogManifestFile) names.push_back(name);
   }
   return names;
 }
@@ -91,6 +92,8 @@ TEST(SegmentRemoval, WhatLiesWhollyBelowTheLogStartGoes) {
     EXPECT_TRUE(deleted_in(*world.fs).empty());
     log->close_cleanly().value();
   }
+  EXPECT_EQ(open_log(world, options)->log_start_offset(), Offset{8});
+  remove_log_manifest(*world.fs, kDirectory).value();
   EXPECT_EQ(open_log(world, options)->log_start_offset(), Offset{6});
 }
 

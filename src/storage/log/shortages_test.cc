@@ -78,7 +78,7 @@ TEST_F(ShortagesTest, ACreationThatFailsAtAnyCallIsDueAgainAndStartsAfresh) {
 
 TEST_F(ShortagesTest, DeletingTheTopicRemovesWhatAFailedCreationLeft) {
   start().value();
-  fail_from(2, io::FileCall::open, EMFILE);
+  fail_from(3, io::FileCall::open, EMFILE);
   ASSERT_FALSE(create());
   faulty_.disarm();
   ASSERT_TRUE(world_.fs->exists(kDirectory).value());

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "storage/log/state/manifest_keeper.h"
 #include "storage/log/tiering/log_tiering.h"
 
 namespace cordwood::storage {
@@ -81,9 +82,16 @@ Result<void> CheckpointWriter::write(std::size_t directory, CheckpointFiles file
     state.written[name] = offsets;
     return {};
   };
-  if (files != CheckpointFiles::high_watermarks) {
-    // Log start offsets come first, because they cannot be derived from the logs.
+  // A load ignores a log start that is higher than the manifest's.
+  for (const auto& [partition, start] : contents.log_starts) {
+    if (const std::shared_ptr<PartitionLog> log = registry_.find(partition)) TRY(log->manifest().prepare_checkpoint());
+  }
+  // Log start offsets come first, because Kafka cannot derive them from the logs. They also accompany the high
+  // watermarks, which are written most often.
+  if (files != CheckpointFiles::high_watermarks || !contents.log_starts.empty()) {
     TRY(write_file(kLogStartCheckpoint, contents.log_starts));
+  }
+  if (files != CheckpointFiles::high_watermarks) {
     TRY(write_file(kRecoveryPointCheckpoint, contents.recovery_points));
   }
   if (files != CheckpointFiles::log_starts_and_recovery_points) {

@@ -2,6 +2,7 @@
 //
 // A file gets one entry per open log. A log that is not open yet keeps the entry that was found at startup. A file is
 // rewritten only if its content would change or it is missing. File format: docs/contributing/formats/checkpoints.md.
+// Every write includes new log starts, and saves them in the logs' manifests first.
 //
 // Thread safety: safe for all threads. Each directory has a mutex that is held while its files are written.
 #pragma once

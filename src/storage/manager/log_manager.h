@@ -132,6 +132,7 @@ class LogManager {
     io::Path log_directory;
     Offset end_offset;
     Offset high_watermark{0};
+    Offset recovery_point{0};
   };
   // Returns it once, to the caller that creates an empty log in its place.
   std::optional<LostLog> take_lost_log(const TopicPartition& partition);

@@ -67,7 +67,8 @@ TEST(LogMove, TakesEverythingAlong) {
   log.reset();
   for (const StopKind stop : {StopKind::clean, StopKind::unclean}) {
     auto again = open_log(world, small_segments(stop), kTarget);
-    EXPECT_EQ(read_all(*again, {0}).size(), 27u);
+    EXPECT_EQ(again->log_start_offset(), Offset{3});
+    EXPECT_EQ(read_all(*again, {3}), after);
     EXPECT_EQ(again->topic_id(), (Uuid{4, 4}));
     EXPECT_EQ(append(*again, {.timestamp = {1'700'000'002'000}, .producer_id = 7, .sequence = 51}).duplicate, true);
   }

@@ -8,6 +8,7 @@
 #include "io/open_file_errors.h"
 #include "storage/directory_files.h"
 #include "storage/health/log_integrity.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/open_files.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -188,7 +189,8 @@ Result<void> LogProvisioner::delete_in_place(const TopicPartition& partition, co
   if (env_.fs->rename(path, target)) return {};
   for (const io::DirectoryEntry& entry : TRY(env_.fs->list(path))) {
     const bool is_of_log = parse_segment_file_name(entry.name).offset || entry.name == kPartitionMetadata ||
-                           entry.name == kLeaderEpochCheckpoint || entry.name == kReplicaHealthFile;
+                           entry.name == kLeaderEpochCheckpoint || entry.name == kReplicaHealthFile ||
+                           entry.name == kLogManifestFile;
     if (!is_of_log) continue;
     return Error{Errc::io,
                  fmt::format("{} is busy and cannot be deleted, so a new topic with that name would inherit it",

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 #include <optional>
@@ -10,6 +11,7 @@
 #include "base/mutex.h"
 #include "base/parallel.h"
 #include "storage/full_disk.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::storage {
 namespace {
@@ -56,10 +58,18 @@ class ShutdownErrors {
   std::optional<Error> first_ GUARDED_BY(mu_);
 };
 
-void save_log_starts(std::size_t directory, CheckpointWriter& checkpoints, ShutdownErrors& errors) {
+void save_log_starts(io::FileSystem& fs, std::size_t directory, const std::vector<RegisteredLog>& logs,
+                     CheckpointWriter& checkpoints, ShutdownErrors& errors) {
   if (!checkpoints.has_unsaved_log_starts(directory)) return;
   const Result<void> written = checkpoints.write(directory, CheckpointFiles::log_starts_and_recovery_points);
   if (written || !checkpoints.has_unsaved_log_starts(directory)) return;
+  const auto is_in_manifest = [&](const RegisteredLog& entry) {
+    const Offset start = entry.log->log_start_offset();
+    if (entry.directory != directory || start == Offset{0}) return true;
+    const std::optional<LogManifest> manifest = read_log_manifest(fs, entry.log->directory());
+    return manifest && manifest->log_start == start;
+  };
+  if (std::ranges::all_of(logs, is_in_manifest)) return errors.add(directory, written.error());
   errors.add(directory, Error{Errc::io, fmt::format("deleted records may reappear at the next start: {}",
                                                     written.error().message())});
 }
@@ -89,7 +99,7 @@ Result<void> close_logs_cleanly(const LogEnvironment& env, const LogDirectories&
   ShutdownErrors errors(*env.logger, directories);
   // Log start offsets are saved before producer snapshots use up the remaining disk space.
   for (std::size_t i = 0; i < directories.size(); ++i) {
-    if (!directories.is_offline(i)) save_log_starts(i, checkpoints, errors);
+    if (!directories.is_offline(i)) save_log_starts(*env.fs, i, logs, checkpoints, errors);
   }
   // All logs write before any log syncs. Their files share blocks of inodes and commits of the journal, which are then
   // written once for many files.

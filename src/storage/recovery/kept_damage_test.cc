@@ -1,6 +1,7 @@
 // What recovery takes out of a log is kept when it can be read, and said.
 #include <algorithm>
 
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
@@ -103,6 +104,7 @@ TEST(KeptDamage, ALogBelowItsStartIsKept) {
   Log log(20);
   OpenOptions options = small_segments();
   options.log_start_checkpoint = {1000};
+  remove_log_manifest(*log.world.fs, kDirectory).value();
   auto opened = open_log(log.world, options);
   EXPECT_EQ(opened->log_start_offset(), Offset{1000});
   for (std::size_t i = 0; i < log.bases.size(); ++i) {

@@ -4,6 +4,7 @@
 #include "io/faulty_file_system.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::storage::segment_split_test {
 namespace {
@@ -47,6 +48,7 @@ TEST(SegmentSplit, EachNewSegmentStartsAtItsFirstBatch) {
   EXPECT_TRUE(std::ranges::any_of(log->recovery().verdicts,
                                   [](const RecoveryVerdict& v) { return v.action == RecoveryAction::split; }));
   for (const std::string& name : names_in(*world.fs)) {
+    if (name == kLogManifestFile) continue;
     EXPECT_FALSE(name.ends_with(".swap") || name.ends_with(".cleaned") || name.ends_with(".deleted")) << name;
   }
   log->close_cleanly().value();

@@ -1,3 +1,4 @@
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/log_loader.h"
 #include "storage/log_testing.h"
 #include "storage/directory_files.h"
@@ -35,6 +36,7 @@ struct ThreeSegments {
     EXPECT_EQ(read_all(*log, {0}), batches);
     EXPECT_EQ(log->segments().size(), segments);
     for (const std::string& name : names_in(*world.fs)) {
+      if (name == kLogManifestFile) continue;
       EXPECT_FALSE(name.ends_with(".swap") || name.ends_with(".cleaned") || name.ends_with(".deleted")) << name;
     }
   }

@@ -93,6 +93,16 @@ Result<void> Segment::visit_aborted_from(Offset from, ReadMode mode, const TxnIn
   return TRY(files_.txn_index(mode))->visit_from(from, mode, visit);
 }
 
+std::optional<std::uint32_t> Segment::txn_checksum() const {
+  return txn_index_is_trusted() ? files_.expected_txn_checksum() : indexes_.inherited_txn_checksum();
+}
+
+void Segment::inherit_txn_checksum(std::uint32_t checksum) {
+  if (txn_index_is_trusted()) return;
+  if (checksum == 0 && !has_txn_index()) return indexes_.set_txn_index_trusted(true);
+  indexes_.inherit_txn_checksum(checksum);
+}
+
 Result<TimestampMs> Segment::largest_timestamp() const {
   const MaxTimestamp max = TRY(max_timestamp());
   if (max.timestamp >= TimestampMs{0} || is_missing()) return max.timestamp;

@@ -210,6 +210,13 @@ class Segment final : public OpenFiles::Holder, public std::enable_shared_from_t
   void trust_txn_index(Offset first_open_at_end) { indexes_.trust_txn_index(first_open_at_end); }
   // Has it compared with the batches again before its next use.
   void distrust_txn_index() { indexes_.set_txn_index_trusted(false); }
+  // The CRC-32C that a correct transaction index has, if that is known. It is 0 for one without entries.
+  std::optional<std::uint32_t> txn_checksum() const;
+  // Takes that value from an earlier process or object. A file that matches it is trusted without a scan of the
+  // batches.
+  void inherit_txn_checksum(std::uint32_t checksum);
+  // See SegmentFiles::expect_txn_index().
+  void expect_txn_index(BytesView content) { files_.expect_txn_index(content); }
   // Durably replaces the transaction index with `entries`. Errors: io, no_space; the old file then stays.
   Result<void> replace_aborted(std::span<const AbortedEntry> entries) { return writer_.replace_aborted(entries); }
 

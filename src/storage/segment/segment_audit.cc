@@ -8,6 +8,7 @@
 #include "storage/directory_files.h"
 #include "storage/index/index_builder.h"
 #include "storage/index/index_followers.h"
+#include "storage/segment/ranges/read_ahead_source.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -19,7 +20,8 @@ enum class AuditChecksums { markers, all_batches };
 Result<void> feed_audit(TxnIndexAudit& audit, const Segment& segment, FilePosition end, AuditChecksums checksums) {
   if (segment.empty()) return {};
   const std::shared_ptr<io::File> log = TRY(segment.file());
-  ResumingScan scan(*log, FilePosition{0}, end, segment.base_offset());
+  const ReadAheadSource source(*log, end);
+  ResumingScan scan(source, FilePosition{0}, end, segment.base_offset());
   ByteVector bytes;
   FilePosition reached{0};
   while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
@@ -28,7 +30,7 @@ Result<void> feed_audit(TxnIndexAudit& audit, const Segment& segment, FilePositi
     const record::BatchHeader header = scan.header();
     if (header.is_control() || checksums == AuditChecksums::all_batches) {
       bytes.resize(static_cast<std::size_t>(batch->size.value));
-      bytes.resize(TRY(log->read_at(batch->position, bytes)));
+      bytes.resize(TRY(source.read_at(batch->position, bytes)));
       if (!record::check_entry(bytes)) {
         audit.see_corruption();
         continue;

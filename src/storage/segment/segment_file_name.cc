@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "storage/manifest/log_manifest.h"
+
 namespace cordwood::storage {
 namespace {
 
@@ -35,7 +37,7 @@ std::optional<Offset> offset_of(std::string_view digits) {
 
 SegmentFileName parse_segment_file_name(std::string_view name) {
   SegmentFileName parsed;
-  if (name.ends_with(".checkpoint.deleted")) return parsed;
+  if (name.ends_with(".checkpoint.deleted") || name == kLogManifestFile) return parsed;
   if (cut_suffix(name, kDeletedSuffix)) {
     parsed.state = SegmentFileState::deleted;
   } else if (cut_suffix(name, kCleanedSuffix)) {

@@ -35,7 +35,7 @@ struct SegmentFileName {
   std::optional<Offset> offset;  // absent when the name is not exactly twenty digits and the suffixes
 };
 
-// Deleted KRaft snapshots (".checkpoint.deleted") are `other` and `current`: a log never touches them.
+// Deleted KRaft snapshots (".checkpoint.deleted") and the log's manifest are `other` and `current`: a load keeps them.
 SegmentFileName parse_segment_file_name(std::string_view name);
 
 // Looks like a file of a log (a kind of ours, or on its way to be one) and cannot be one: to be passed over, not touched.

@@ -7,6 +7,7 @@
 
 #include "io/memory_file_system.h"
 #include "storage/directory_files.h"
+#include "storage/index/txn_checksums.h"
 #include "storage/segment/ranges/range_source.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -256,6 +257,9 @@ Result<std::shared_ptr<TxnIndex>> SegmentFiles::reopen_txn_index(io::OpenMode mo
     });
     is_new = true;
     MutexLock handles_lock(handles_mu_);
+    // This process writes every entry of an index that begins empty.
+    if (!txn_checksums_ && (index->empty() || !has_txn_index())) txn_checksums_ = std::make_shared<TxnChecksums>();
+    if (txn_checksums_) index->guard_with(txn_checksums_);
     txn_index_ = index;
     return index;
   });
@@ -273,6 +277,22 @@ void SegmentFiles::note_txn_index_replaced() {
     replaced.swap(txn_index_);
   }
   set_has_txn_index(true);
+}
+
+void SegmentFiles::expect_txn_index(BytesView content) {
+  auto checksums = std::make_shared<TxnChecksums>();
+  checksums->append(content);
+  std::shared_ptr<TxnIndex> outdated;  // closed after the locks are released
+  MutexLock names_lock(names_mu_);
+  MutexLock handles_lock(handles_mu_);
+  outdated.swap(txn_index_);
+  txn_checksums_.swap(checksums);
+}
+
+std::optional<std::uint32_t> SegmentFiles::expected_txn_checksum() const {
+  if (!has_txn_index()) return 0;
+  MutexLock lock(handles_mu_);
+  return txn_checksums_ ? std::optional(txn_checksums_->total()) : std::nullopt;
 }
 
 // A writer that took the .log just before goes on with that handle, and marks it as unsynced after its write.

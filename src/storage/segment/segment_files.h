@@ -100,6 +100,10 @@ class SegmentFiles {
   Result<std::shared_ptr<TxnIndex>> writable_txn_index();
   // Records that a new .txnindex file has replaced the old one.
   void note_txn_index_replaced();
+  // Makes later reads of the transaction index fail unless it has this content. No append may run meanwhile.
+  void expect_txn_index(BytesView content);
+  // The CRC-32C of the content that reads expect, if that is known.
+  std::optional<std::uint32_t> expected_txn_checksum() const;
 
   // Marks the files as recently used and registers them with OpenFiles. That may close and sync the files of any
   // segment, so the caller must hold no lock of a segment.
@@ -179,6 +183,7 @@ class SegmentFiles {
   mutable Mutex handles_mu_;
   mutable std::shared_ptr<io::File> log_ GUARDED_BY(handles_mu_);
   mutable std::shared_ptr<TxnIndex> txn_index_ GUARDED_BY(handles_mu_);
+  mutable std::shared_ptr<TxnChecksums> txn_checksums_ GUARDED_BY(handles_mu_);
   mutable std::shared_ptr<RangeSource> range_source_ GUARDED_BY(handles_mu_);  // this one needs no other lock
 
   std::atomic<int> syncs_in_progress_{0};

@@ -93,7 +93,16 @@ class SegmentIndexes {
   void mark_verified();
 
   bool txn_index_is_trusted() const { return txn_trusted_.load(std::memory_order_acquire); }
-  void set_txn_index_trusted(bool trusted) { txn_trusted_.store(trusted, std::memory_order_release); }
+  void set_txn_index_trusted(bool trusted) {
+    txn_trusted_.store(trusted, std::memory_order_release);
+    inherited_txn_checksum_.store(-1);
+  }
+  // See Segment::inherit_txn_checksum(). Any change of the trust forgets it.
+  void inherit_txn_checksum(std::uint32_t checksum) { inherited_txn_checksum_.store(checksum); }
+  std::optional<std::uint32_t> inherited_txn_checksum() const {
+    const std::int64_t checksum = inherited_txn_checksum_.load();
+    return checksum < 0 ? std::nullopt : std::optional(static_cast<std::uint32_t>(checksum));
+  }
   Offset first_open_at_end() const { return {first_open_at_end_.load(std::memory_order_relaxed)}; }
   void trust_txn_index(Offset first_open_at_end) {
     first_open_at_end_.store(first_open_at_end.value, std::memory_order_relaxed);
@@ -186,6 +195,7 @@ class SegmentIndexes {
   std::atomic<std::int64_t> last_appended_position_{-1};  // of the last offset entry from add_entries()
   mutable std::atomic<std::int64_t> first_batch_timestamp_{kNotRead};
   std::atomic<std::int64_t> first_open_at_end_{INT64_MIN};
+  std::atomic<std::int64_t> inherited_txn_checksum_{-1};
 };
 
 }  // namespace cordwood::storage::segment_parts

@@ -158,7 +158,10 @@ Result<ByteCount> SegmentWriter::truncate_to(Offset target, TimestampMs now) {
   TRY(indexes_.truncate_to(target));
   if (files_.has_txn_index()) {
     const std::shared_ptr<TxnIndex> aborted = TRY(files_.writable_txn_index());
-    TRY(aborted->truncate_to(target));
+    const Result<void> truncated = aborted->truncate_to(target);
+    if (!truncated && truncated.error().code != Errc::corrupt) return truncated.error();
+    // The index has changed on the disk, so it is rebuilt before its next use.
+    if (!truncated) indexes_.set_txn_index_trusted(false);
     files_.mark_txn_index_unsynced();
   }
   if (new_size < old_size) TRY(truncate_log(new_size));
@@ -193,7 +196,9 @@ Result<void> SegmentWriter::append_aborted(const AbortedEntry& entry) {
 Result<void> SegmentWriter::replace_aborted(std::span<const AbortedEntry> entries) {
   const io::Path path = files_.path_of(kTxnIndexSuffix);
   TRY(keep_copy(files_.file_system(), io::Path(io::parent_of(path)), io::file_name(path)));
-  TRY(io::write_file_atomically(files_.file_system(), path, encode_txn_index(entries)));
+  const ByteVector content = encode_txn_index(entries);
+  TRY(io::write_file_atomically(files_.file_system(), path, content));
+  files_.expect_txn_index(content);
   files_.note_txn_index_replaced();
   return {};
 }
@@ -205,6 +210,7 @@ Result<void> SegmentWriter::begin_rebuild() {
   // After a kill, the batches that recovery checks may exist only in the page cache.
   files_.mark_log_unsynced();
   if (files_.has_txn_index()) {
+    files_.expect_txn_index(BytesView());
     const std::shared_ptr<TxnIndex> aborted = TRY(files_.writable_txn_index());
     TRY(aborted->reset());
     files_.mark_txn_index_unsynced();

@@ -29,6 +29,7 @@
 #include "record/validation.h"
 #include "record/walk.h"
 #include "storage/check/partition_check.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/manager/log_manager.h"
 
@@ -212,12 +213,16 @@ class Driver {
     let_go();
   }
 
+  // After a crash or damage, the manifest knows a log start that Kafka has lost. The histories compare the rest.
+  void forget_manifest() { remove_log_manifest(fs_, io::join(root_, "t-0")).value(); }
+
   std::string stop(const std::string& how) {
     if (how == "clean") {
       if (Result<void> stopped = manager_->shut_down(7); !stopped) return refusal(stopped.error());
       let_go();
     } else {
       die();
+      forget_manifest();
     }
     const std::string complaint = complaints();
     return "ok " + files() + (complaint.empty() ? "" : " complaint=" + complaint);
@@ -249,8 +254,8 @@ class Driver {
     const std::vector<io::DirectoryEntry> entries = fs_.list(directory).value();
     for (const io::DirectoryEntry& entry : entries) {
       const io::Path path = io::join(directory, entry.name);
-      // Kafka keeps nothing of what it cuts off.
-      if (entry.name == kDamagedDirectory) continue;
+      // Kafka keeps nothing of what it cuts off, and has no manifest.
+      if (entry.name == kDamagedDirectory || entry.name == kLogManifestFile) continue;
       if (entry.kind == io::DirectoryEntry::Kind::directory) {
         list(path, prefix + entry.name + "/", into);
       } else if (entry.name != ".lock") {
@@ -266,6 +271,7 @@ class Driver {
   std::string damage(const Words& words) {
     if (manager_) return "open already";
     is_damaged_ = true;
+    forget_manifest();
     std::vector<std::pair<std::string, io::Path>> found;
     for (const io::Path& directory : {root_, io::join(root_, "t-0")}) {
       const auto entries = fs_.list(directory);

@@ -8,6 +8,7 @@
 #include "broker/metadata/topic_name.h"
 #include "broker/request_meter.h"
 #include "broker/storage_errors.h"
+#include "storage/manager/maintenance/log_start_saving.h"
 
 namespace cordwood::broker {
 namespace {
@@ -16,8 +17,6 @@ using protocol::DeleteRecordsResponse;
 using protocol::ErrorCode;
 
 constexpr std::int64_t kToHighWatermark = -1;
-// Its address is the lane of the I/O pool that writes the checkpoints.
-constexpr char kLogStartCheckpointLane = 0;
 
 // May wait for the disk.
 ErrorCode move_log_start(const DeletionDependencies& deps, Partition& partition, std::int64_t offset,
@@ -143,9 +142,9 @@ struct DeleteRecordsCall {
   MonotonicNs deadline;
 };
 
-void checkpoint_and_respond(DeleteRecordsCall& call) {
+void respond_after_saving(DeleteRecordsCall& call, const Result<void>& written) {
   // The records are deleted in any case, and on a full disk that frees the space.
-  if (const Result<void> written = call.deps.logs.write_checkpoints(); !written) {
+  if (!written) {
     call.deps.env.logger.warn(
         "cannot checkpoint the log start offsets, so deleted records may reappear after a crash: {}",
         written.error().message());
@@ -178,7 +177,12 @@ void delete_records(const DeletionDependencies& deps, Exchange exchange, DeleteR
     tasks.push_back({deletion.partition->write_lane(), std::move(task)});
   }
   deps.env.io_pool.post_all(std::move(tasks), [call] {
-    call->deps.env.io_pool.post(&kLogStartCheckpointLane, [call] { checkpoint_and_respond(*call); });
+    std::vector<std::shared_ptr<storage::PartitionLog>> logs;
+    for (const RecordDeletion& deletion : call->deletions) {
+      if (call->result_of(deletion).error_code == ErrorCode::NONE) logs.push_back(deletion.partition->log());
+    }
+    storage::save_log_starts_later(call->deps.env.io_pool, call->deps.logs, logs,
+                                   [call](const Result<void>& written) { respond_after_saving(*call, written); });
   });
 }
 

@@ -1,7 +1,7 @@
 // Carries out a DeleteRecords request:
 //
 //   1. The I/O pool moves the log start offset of each partition.
-//   2. The offsets are checkpointed, so that no crash brings the records back.
+//   2. The offsets are saved in the logs' manifests, so that no crash brings the records back.
 //   3. If partitions can have followers, the response waits for the low watermark. That is the lowest log start offset
 //      among the leader and the unfenced followers, in the ISR or not.
 #pragma once

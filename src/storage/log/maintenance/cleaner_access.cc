@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "storage/cleaner/cleanable.h"
+#include "storage/log/state/manifest_keeper.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -65,6 +66,7 @@ Result<void> CleanerAccess::replace_segments(const CleaningView& view, const Seg
 
 Result<void> CleanerAccess::swap_files(const CleaningView& view, const SegmentList& old, const SegmentList& fresh) {
   io::FileSystem& fs = context_.fs();
+  TRY(context_.manifest().unlist(old.front()->base_offset(), next(old.back()->base_offset())));
   // Newest first, and each name durable before the next. A load that finds a .cleaned file drops the .swap files at and
   // above it, so no segment below it may be complete.
   for (auto segment = fresh.rbegin(); segment != fresh.rend(); ++segment) {
@@ -82,7 +84,7 @@ Result<void> CleanerAccess::swap_files(const CleaningView& view, const SegmentLi
   TRY(deleter_.retire(old, *snapshots));
   TRY(fs.sync_directory(context_.directory()));
   for (const auto& segment : fresh) TRY(segment->drop_swap_suffix());
-  return {};
+  return context_.manifest().relist();
 }
 
 Result<std::vector<Offset>> CleanerAccess::swap_in_list(const CleaningView& view, const SegmentList& old,

@@ -9,6 +9,7 @@
 
 #include "storage/directory_files.h"
 #include "storage/health/replica_health.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/segment.h"
@@ -181,11 +182,13 @@ Result<void> complete_log_copy(io::FileSystem& fs, const LogCopySource& source, 
   // This writes the closing time index entry, so that the copy knows the timestamps of the last records.
   TRY(last.of->become_inactive());
   TRY(copy_segment_indexes(fs, *last.of, copy.directory));
+  TRY(remove_log_manifest(fs, copy.directory));  // of an earlier attempt
   std::vector<std::string> names;
   for (const Offset offset : snapshots) names.push_back(segment_file_name(offset, kSnapshotSuffix));
   names.emplace_back(kLeaderEpochCheckpoint);
   names.emplace_back(kRemoteEpochCheckpoint);
   names.emplace_back(kReplicaHealthFile);
+  names.emplace_back(kLogManifestFile);
   names.emplace_back(kPartitionMetadata);  // last, because it marks the copy as complete
   for (const std::string& name : names) {
     TRY(copy_file_if_present(fs, io::join(source.directory, name), io::join(copy.directory, name)));

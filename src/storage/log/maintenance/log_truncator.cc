@@ -10,6 +10,7 @@
 #include "base/resources/descriptor_budget.h"
 #include "storage/health/log_integrity.h"
 #include "storage/index/txn_index_audit.h"
+#include "storage/log/state/manifest_keeper.h"
 #include "storage/log/tiering/restart_point.h"
 #include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/open_files.h"
@@ -82,6 +83,7 @@ Result<void> LogTruncator::change_files(Offset offset, Extent extent, const Rest
     TRY(fail_on_error(shortened->sync_records()));
     TRY(fail_on_error(context_.fs().sync_directory(context_.directory())));
   }
+  TRY(fail_on_error(context_.manifest().relist()));
   return fail_on_error(ledger_.epochs().save(context_.fs(), context_.directory()));
 }
 
@@ -97,6 +99,7 @@ Result<void> LogTruncator::start_empty_segment(Offset base) {
 
 Result<void> LogTruncator::remove_all(Offset new_start) {
   if (segments_.was_tiered()) return replace_local_log({.log_start = new_start, .next_offset = new_start});
+  TRY(context_.manifest().unlist(Offset{0}, Offset{INT64_MAX}));
   segments_.count_truncation();
   segments_.set_high_watermark(new_start);
   // Newest first, so that a crash leaves a shorter log and no gap.
@@ -150,6 +153,7 @@ Result<void> LogTruncator::replace_local_log(const RestartPoint& point) {
   io::FileSystem& fs = context_.fs();
   const io::Path& directory = context_.directory();
   const Offset next_offset = point.next_offset;
+  TRY(context_.manifest().unlist(Offset{0}, Offset{INT64_MAX}));
   segments_.count_truncation();
   segments_.set_uploaded_end(Offset{0});
   segments_.set_high_watermark(std::min(segments_.high_watermark(), next_offset));
@@ -219,6 +223,7 @@ Result<void> LogTruncator::remove_from(Offset offset, Extent extent) {
     return {};
   }
 
+  TRY(context_.manifest().unlist(segments_.list()[kept_count - 1]->base_offset(), Offset{INT64_MAX}));
   segments_.count_truncation();
   // Readers must stop before the bytes are removed.
   if (segments_.high_watermark() > offset) segments_.set_high_watermark(offset);

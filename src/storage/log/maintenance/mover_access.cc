@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "storage/directory_files.h"
+#include "storage/log/state/manifest_keeper.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -43,6 +44,7 @@ Result<void> MoverAccess::move_into(LogCopy& copy, const io::Path& directory, co
     return Error{Errc::limit, fmt::format("{} has changed; the copy in {} must catch up first",
                                           context_.partition().to_string(), copy.directory)};
   }
+  const MutexLock manifest_lock(context_.manifest().mutex());
   TRY(complete_log_copy(context_.fs(), log, ledger_.snapshots().offsets(), copy));
   SegmentList moved = TRY(open_copied_segments(copy.directory));
   for (const auto& segment : log.segments) segment->detach_ranges(ReadMode::may_wait);
@@ -71,6 +73,7 @@ Result<SegmentList> MoverAccess::open_copied_segments(const io::Path& directory)
     companions.txn_index = TRY(exists(kTxnIndexSuffix));
     opened.push_back(
         TRY(Segment::open(fs, directory, base, context_.segment_settings(), context_.clock().now(), companions)));
+    if (const auto checksum = segment->txn_checksum()) opened.back()->inherit_txn_checksum(*checksum);
   }
   TRY(opened.back()->prepare_for_append());
   return opened;
@@ -101,6 +104,7 @@ Result<void> MoverAccess::swap_directories(LogCopy& copy, const io::Path& direct
 Result<void> MoverAccess::rename_directory(const io::Path& to) {
   FilesLock files_lock(segments_.locks());
   AppendLock lock(segments_.locks(), LockHold::across_io);
+  const MutexLock manifest_lock(context_.manifest().mutex());
   for (const auto& segment : segments_.list()) segment->detach_ranges(ReadMode::may_wait);
   TRY(context_.fs().rename(context_.directory(), to));
   context_.set_directory(to);

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/log/state/manifest_keeper.h"
 #include "storage/log/tiering/boundary_snapshot.h"
 #include "storage/log/tiering/remote_epochs.h"
 #include "storage/segment/open_files.h"
@@ -264,6 +265,7 @@ Result<void> RetentionEnforcer::retire(const Deletion& deletion) {
   }
   // Only the name of the first segment tells where the log starts, and that of an empty one where it ends.
   if (deletion.rolled_to) TRY(context_.fs().sync_directory(context_.directory()));
+  TRY(context_.manifest().unlist(Offset{0}, next(deletion.segments.back()->base_offset())));
   TRY(steps_.deleter.retire(deletion.segments, deletion.snapshots));
   TRY(context_.fs().sync_directory(context_.directory()));
   // Recovery trims the epochs only to the checkpointed start, which may be older. After a shortage the next flush

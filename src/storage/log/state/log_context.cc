@@ -4,6 +4,7 @@
 
 #include "base/resources/memory_budget.h"
 #include "storage/health/log_integrity.h"
+#include "storage/log/state/manifest_keeper.h"
 
 namespace cordwood::storage {
 
@@ -16,6 +17,7 @@ LogContext::LogContext(LogEnvironment environment, TopicPartition partition, io:
       directory_(&all_directories_.front()),
       topic_id_(topic_id),
       integrity_(std::make_unique<LogIntegrity>()),
+      manifest_(std::make_unique<ManifestKeeper>(*this)),
       lifecycle_(partition_, *environment_.logger),
       config_(options.config) {}
 

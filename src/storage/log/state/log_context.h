@@ -36,6 +36,7 @@ class LogContext {
   const LogLifecycle& lifecycle() const { return lifecycle_; }
   LogListeners& listeners() { return listeners_; }
   LogIntegrity& integrity() const { return *integrity_; }
+  ManifestKeeper& manifest() const { return *manifest_; }
 
   // The reference stays valid, with the old path, after the directory is renamed.
   const io::Path& directory() const { return *directory_.load(std::memory_order_acquire); }
@@ -60,6 +61,7 @@ class LogContext {
   std::optional<Uuid> topic_id_ GUARDED_BY(mu_);
   LogListeners listeners_;
   const std::unique_ptr<LogIntegrity> integrity_;
+  const std::unique_ptr<ManifestKeeper> manifest_;
 
   // A retention check reads these three of every log, so they are kept on neighbouring cache lines.
   LogLifecycle lifecycle_;

@@ -18,6 +18,7 @@
 #include "storage/log/tiering/copy_rule.h"
 #include "storage/log/tiering/tiering_testing.h"
 #include "storage/manager/log_manager.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -271,6 +272,7 @@ TEST_F(TieredLog, AStaleCheckpointDoesNotLeaveTheLogStartUnreadable) {
   log_->advance_log_start({3}).value();
   log_->flush().value();
   options_.log_start_checkpoint = Offset{1};
+  remove_log_manifest(*world_.fs, kDirectory).value();
   reopen(StopKind::unclean);
   EXPECT_EQ(log_->log_start_offset(), Offset{3});
   EXPECT_EQ(tiering().epoch_of({3}), LeaderEpoch{1});

@@ -7,6 +7,7 @@
 
 #include "storage/directory_files.h"
 #include "storage/log/log_parts.h"
+#include "storage/log/state/manifest_keeper.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage {
@@ -48,7 +49,8 @@ Result<void> replay_from_remote_producers(LogParts& parts, Offset offset, const 
   ledger.producers().on_high_watermark(segments.high_watermark());
   ledger.publish_first_unstable();
   for (const std::shared_ptr<Segment>& segment : segments.list()) segment->distrust_txn_index();
-  return rebuilt;
+  TRY(std::move(rebuilt));
+  return context.manifest().update();
 }
 
 }  // namespace cordwood::storage

@@ -3,8 +3,11 @@
 #include <algorithm>
 #include <vector>
 
+#include "base/crc32c.h"
 #include "storage/directory_files.h"
+#include "storage/health/compaction_gaps.h"
 #include "storage/health/log_integrity.h"
+#include "storage/segment/ranges/read_ahead_source.h"
 #include "storage/segment/resuming_scan.h"
 #include "storage/segment/segment_audit.h"
 #include "storage/segment/segment_file_name.h"
@@ -42,11 +45,25 @@ Result<bool> may_have_expired(const Segment& segment, TimestampMs moment, Durati
 
 Result<bool> has_control_batch(const Segment& segment) {
   const std::shared_ptr<io::File> log = TRY(segment.file());
-  ResumingScan scan(*log, FilePosition{0}, segment.valid_end(), segment.base_offset());
+  const FilePosition end = segment.valid_end();
+  const ReadAheadSource source(*log, end);
+  ResumingScan scan(source, FilePosition{0}, end, segment.base_offset());
   while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
     if (batch->magic >= 2 && scan.header().is_control()) return true;
   }
   return false;
+}
+
+Result<ByteVector> txn_index_bytes(io::FileSystem& fs, const Segment& segment) {
+  if (!segment.has_txn_index()) return ByteVector();
+  Result<ByteVector> bytes = io::read_file(fs, segment.path_of(kTxnIndexSuffix), ByteCount{2 * GiB});
+  if (!bytes && bytes.error().code == Errc::not_found) return ByteVector();
+  return bytes;
+}
+
+// Whether the segment has a transaction index, or is known to have had one.
+bool has_or_had_txn_index(const Segment& segment) {
+  return segment.has_txn_index() || segment.txn_checksum().value_or(0) != 0;
 }
 
 }  // namespace
@@ -55,9 +72,11 @@ Result<void> TxnIndexVerifier::verify(Segment& segment) {
   if (is_verified(segment)) return {};
   // Most logs have no transactions. Their flushes should not wait while a scan of the active segment finds that out.
   const auto list = segments_.published();
-  const bool is_old_and_active = !segment.txn_index_is_trusted() && !list->empty() && list->back().get() == &segment &&
-                                 TRY(may_have_expired(segment, context_.clock().now(), ledger_.shortest_expiration()));
-  if (is_old_and_active && !segment.has_txn_index() && !TRY(has_control_batch(segment))) {
+  const bool is_old_without_aborts =
+      !segment.txn_index_is_trusted() && !list->empty() && list->back().get() == &segment &&
+      !has_or_had_txn_index(segment) &&
+      TRY(may_have_expired(segment, context_.clock().now(), ledger_.shortest_expiration()));
+  if (is_old_without_aborts && !TRY(has_control_batch(segment))) {
     segment.trust_txn_index(kFirstOpenUnknown);
     return {};
   }
@@ -77,10 +96,25 @@ Result<void> TxnIndexVerifier::verify_current(Segment& segment) {
     segment.trust_txn_index(kFirstOpenUnknown);  // Its files are about to be deleted and must not be changed.
     return {};
   }
+  if (const std::optional<std::uint32_t> inherited = segment.txn_checksum()) {
+    const ByteVector content = TRY(txn_index_bytes(context_.fs(), segment));
+    if (crc32c(content) == *inherited) {
+      segment.expect_txn_index(content);
+      segment.trust_txn_index(kFirstOpenUnknown);
+      return {};
+    }
+  }
   return subject->index + 1 == subject->list.size() ? verify_active(*subject) : verify_closed(*subject);
 }
 
 Result<void> TxnIndexVerifier::verify_up_to(const SegmentList& list, Offset end) {
+  for (const std::shared_ptr<Segment>& segment : list) {
+    if (!segment->txn_index_is_trusted()) continue;
+    const Result<std::vector<AbortedEntry>> entries = segment->aborted_entries();
+    if (entries || entries.error().code != Errc::corrupt) continue;
+    segment->distrust_txn_index();
+    TRY(verify(*segment));
+  }
   for (std::size_t i = 0; i < list.size(); ++i) {
     // The marker of a transaction that began below `end` may lie anywhere after it.
     if (i > 0 && list[i]->base_offset() >= end && list[i - 1]->first_open_at_end() >= end) break;
@@ -107,7 +141,7 @@ Result<void> TxnIndexVerifier::verify_active(const Subject& subject) {
   Segment& segment = subject.segment();
   const bool may_have_markers = subject.producers_know_markers ||
                                 TRY(may_have_expired(segment, context_.clock().now(), ledger_.shortest_expiration()));
-  if (may_have_markers || segment.has_txn_index()) TRY(audit(subject, subject.log_end.position));
+  if (may_have_markers || has_or_had_txn_index(segment)) TRY(audit(subject, subject.log_end.position));
   // Later appends may open transactions, so the scan does not tell which will be open at the end of the segment.
   segment.trust_txn_index(kFirstOpenUnknown);
   return {};
@@ -131,7 +165,7 @@ Result<void> TxnIndexVerifier::verify_closed(const Subject& subject) {
     open_by_snapshot = first_open(*producers);
   }
   Offset open_at_end = open_by_snapshot.value_or(kFirstOpenUnknown);
-  if (may_have_markers || segment.has_txn_index()) {
+  if (may_have_markers || has_or_had_txn_index(segment)) {
     const Offset open_by_batches = TRY(audit(subject, segment.valid_end()));
     // The batches do not show a transaction that the cleaner has emptied, or one that lost its first records.
     open_at_end = !open_by_snapshot && !was_compacted_ ? open_by_batches : std::min(open_by_batches, open_at_end);
@@ -156,12 +190,17 @@ Result<void> TxnIndexVerifier::check_replica(const Subject& subject, bool checks
     fault = BatchVerifier(rules, std::clamp(end, segment.base_offset(), next_base), next_base).finish();
   }
   if (!fault) return {};
+  if (TRY(accept_compaction_gap(context_.fs(), integrity, subject.list, fault))) {
+    return check_replica(subject, checks_batches);
+  }
   integrity.report_corruption(fault->suspect, fault->cause);
   return Error{Errc::closed, std::move(fault->cause)};
 }
 
 Result<Offset> TxnIndexVerifier::audit(const Subject& subject, FilePosition scan_end) {
   Segment& segment = subject.segment();
+  // Read first, so that a change during the audit does not pass for verified.
+  const ByteVector content = TRY(txn_index_bytes(context_.fs(), segment));
   const AuditedTxnIndex audited = TRY(audit_txn_index(context_.fs(), context_.directory(), subject.list, subject.index,
                                                       segments_.log_start(), subject.log_end.offset, scan_end));
   TRY(check_replica(subject, audited.verdict.fault.has_value()));
@@ -173,6 +212,8 @@ Result<Offset> TxnIndexVerifier::audit(const Subject& subject, FilePosition scan
                                      .action = RecoveryAction::rebuilt,
                                      .why = audited.verdict.fault->why}));
     TRY(segment.replace_aborted(audited.verdict.entries));
+  } else if (segment.has_txn_index()) {
+    segment.expect_txn_index(content);
   }
   return audited.first_open_at_end.value_or(kNothingOpen);
 }

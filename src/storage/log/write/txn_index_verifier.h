@@ -3,7 +3,9 @@
 // A transaction index is not a hint: an aborted transaction that it lacks is served as committed. An index that was
 // found on the disk is therefore verified once, before a read_committed fetch or the cleaner uses it and before a
 // marker is appended to its segment. That reads the headers of the segment's batches. The scan is skipped if the
-// producer state at the end of the segment knows of no marker and no producer of the segment can have expired.
+// producer state at the end of the segment knows of no marker and no producer of the segment can have expired. It
+// is also skipped if the index has the checksum that the manifest recorded. Every later read of a verified index is
+// checked against checksums in memory (storage/index/txn_checksums.h).
 //
 // Scans and fsyncs run under the files lock alone, so appends of data continue. The index of the active segment cannot
 // change meanwhile, because LogAppender writes no marker unless is_verified() is true.

@@ -2,14 +2,17 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "base/parallel.h"
 #include "storage/checkpoint_file.h"
 #include "storage/manager/checkpoint_writer.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/open_files.h"
 
 namespace cordwood::storage {
@@ -34,6 +37,7 @@ class StartupScanner {
       for (const PendingLogPtr& log : *logs) TRY(add(log));
     }
     TRY(resolve_moves());
+    check_log_starts();
     find_stale_checkpoints();
     return std::move(scan_);
   }
@@ -165,6 +169,21 @@ class StartupScanner {
     return {};
   }
 
+  // A log that is held or still loading passes its start on to the checkpoint and to other replicas.
+  void check_log_starts() {
+    constexpr std::size_t kLogsPerThread = 500;
+    constexpr std::size_t kMaxThreads = 16;
+    const auto threads = static_cast<int>(std::min(scan_.logs.size() / kLogsPerThread, kMaxThreads));
+    parallel_for(scan_.logs.size(), threads, [this](std::size_t index) {
+      PendingLog& log = *scan_.logs[index];
+      const CheckedLogStart checked = check_log_start(read_log_manifest(*env_.fs, log.path()), log.log_start);
+      if (!checked.warning.empty()) env_.logger->warn("{}: {}", log.path(), checked.warning);
+      if (std::exchange(log.log_start, checked.entry) == checked.entry) return;
+      // A kill may have come before the manifest's name was durable. The load reports a disk that fails.
+      env_.fs->sync_directory(log.path()).has_value();
+    });
+  }
+
   void find_stale_checkpoints() {
     for (std::size_t i = 0; i < states_.size(); ++i) {
       const CheckpointContents& files = states_[i].checkpoints;
@@ -174,7 +193,8 @@ class StartupScanner {
           scan_.stale_checkpoints.insert(partition);
           if (offset <= Offset{0}) continue;
           LogManager::LostLog& lost = scan_.lost_logs[partition];
-          if (offset > lost.end_offset) lost = {directories_.path(i), offset, lost.high_watermark};
+          if (offset > lost.end_offset) lost = {directories_.path(i), offset, lost.high_watermark, lost.recovery_point};
+          if (file == &files.recovery_points) lost.recovery_point = offset;
           if (file == &files.high_watermarks) lost.high_watermark = offset;
         }
       }

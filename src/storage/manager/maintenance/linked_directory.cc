@@ -2,6 +2,7 @@
 
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -11,7 +12,7 @@ namespace {
 bool is_file_of_a_log(std::string_view name) {
   constexpr std::string_view kTemporarySuffix = ".tmp";
   if (name.ends_with(kTemporarySuffix)) name.remove_suffix(kTemporarySuffix.size());
-  if (name == kLeaderEpochCheckpoint || name == kPartitionMetadata) return true;
+  if (name == kLeaderEpochCheckpoint || name == kPartitionMetadata || name == kLogManifestFile) return true;
   const SegmentFileName parsed = parse_segment_file_name(name);
   return parsed.offset && parsed.kind != SegmentFileKind::other;
 }
