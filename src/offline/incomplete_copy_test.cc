@@ -10,6 +10,7 @@
 #include "io/faulty_file_system.h"
 #include "offline/file_copy.h"
 #include "offline/offline_testing.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::offline {
 
@@ -56,8 +57,16 @@ TEST_F(IncompleteCopy, IsDeletedWhenTheDiskIsFull) {
   all.push_back({&find_command, {"/data", "g-idem", "-f", "segment", "--to", "/out"}});
   for (const auto& [command, words] : all) {
     fs_.arm({.counted = io::FileCall::write});
+    // The last write that the copy needs. It is complete without a log's manifest.
+    std::int64_t writes = 0;
+    fs_.clear_trace();
     run_command(*command, words, fs_);
-    const std::int64_t writes = fs_.calls();
+    std::int64_t seen = 0;
+    for (const std::string& call : fs_.trace()) {
+      if (!call.starts_with("write ")) continue;
+      ++seen;
+      if (!call.contains(storage::kLogManifestFile)) writes = seen;
+    }
     ASSERT_GT(writes, 1);
     for (const std::int64_t first_failure : {std::int64_t{2}, (writes + 1) / 2, writes}) {
       disk_.remove_directory_tree("/out").value();

@@ -139,7 +139,7 @@ TEST(RecoveryCost, AnIntactPartitionNeedsNoFsyncAndFewOtherCalls) {
     EXPECT_EQ(added(reserve), 0);
     EXPECT_TRUE(history == History::trimmed_by_retention || added(remove) == 0) << added(remove) << " deletions";
     EXPECT_LE(added(truncate), 2 * kAdded);
-    EXPECT_LE(added(open), 9 * kAdded);
+    EXPECT_LE(added(open), 11 * kAdded);  // Three of them look for the manifest.
     EXPECT_EQ(many.first_appends[sync] + many.first_appends[sync_directory], 0);
   }
 }
