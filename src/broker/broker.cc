@@ -39,6 +39,7 @@
 #include "broker/tiering/metadata/metadata_topic.h"
 #include "broker/tiering/remote_log_manager.h"
 #include "broker/transactions/coordinator.h"
+#include "broker/transactions/in_doubt/resolver.h"
 #include "broker/transactions/producer_ids.h"
 #include "protocol/header.h"
 #include "remote_log/settings/open_store.h"
@@ -100,6 +101,7 @@ Result<std::unique_ptr<Broker>> Broker::start(storage::LogEnvironment environmen
   broker->create_partitions();
   if (remote_store) broker->create_remote_logs(std::move(remote_store), options);
   broker->create_services();
+  if (!options.resolves_transactions) broker->transactions_->resolver().disable();
   TRY(broker->role_->start(std::move(options)));
   return broker;
 }

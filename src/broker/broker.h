@@ -128,6 +128,8 @@ class Broker {
     std::shared_ptr<remote_log::ObjectStore> object_store = nullptr;
     // Internal, for --faults. If set, these rules are applied to the requests of clients. Brokers may share them.
     std::shared_ptr<FaultRules> faults = nullptr;
+    // Internal. A trial start clears this, so that no marker changes the logs while they are examined.
+    bool resolves_transactions = true;
   };
   // Opens the directories (formatting empty ones), replays metadata, loads logs and takes leadership. When it returns,
   // requests succeed; listening is the caller's. A partition whose log still recovers (partitions().loading() says how

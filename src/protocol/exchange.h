@@ -23,6 +23,12 @@ class LoginState {
   virtual ~LoginState() = default;
 };
 
+// The broker's state for the Produce requests of one connection.
+class ProduceState {
+ public:
+  virtual ~ProduceState() = default;
+};
+
 // Who is on the other end; made when the connection is accepted, shared by its requests.
 struct Peer {
   std::uint64_t connection_id = 0;
@@ -37,6 +43,8 @@ struct Peer {
   bool is_token_authenticated = false;  // the client logged in with a delegation token
   // Null until the first request on a SASL listener. Only the connection's loop may use it.
   mutable std::shared_ptr<LoginState> login = nullptr;
+  // Null until the first Produce request, which sets it before another request can start.
+  mutable std::shared_ptr<ProduceState> produce = nullptr;
 };
 
 // The bytes of a frame without its length. Mutable, since a produce is rewritten where it lies. Freed (or pooled) by

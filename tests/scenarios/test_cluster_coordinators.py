@@ -4,6 +4,8 @@ The Java client uses transaction version 2, so the partition's leader adds the p
 protocol, in which the leader only verifies it.
 """
 
+import os
+
 import pytest
 from client_driver import Driver
 from cluster import CORDWOOD, KAFKA, Cluster
@@ -98,3 +100,29 @@ def test_transactional_offsets_pass_between_the_coordinators(cluster, client, pr
         client("copy", name, protocol, source, target, 2, "abort")
         client("copy", name, protocol, source, target, 2, "commit")
     assert_committed(cluster, target, 0, values)
+
+
+def test_a_lost_marker_is_resolved_from_the_log_of_kafkas_coordinator(cluster, client):
+    name, ours = f"{client.client}-lost", cluster.brokers[OURS]
+    cluster.create_topic(name, partitions=2, replicas=[OURS])
+    move_coordinators(cluster, THEIRS, THEIRS)
+    client("init", "loser", name)
+    client("begin", "loser")
+    client("send", "loser", name, 0, "a")
+    segment = ours.data / f"{name}-0" / f"{0:020}.log"
+    size_without_marker = cluster.wait_for(lambda: segment.stat().st_size, "the record")
+    client("commit", "loser")
+    client("begin", "loser")
+    client("send", "loser", name, 1, "ongoing")
+
+    ours.kill()
+    os.truncate(segment, size_without_marker)
+    ours.start()
+    cluster.wait_for(lambda: "has no marker" in ours.output(), "the report")
+    with cluster.connect(OURS) as connection:
+        cluster.wait_for(lambda: segment.stat().st_size > size_without_marker, "the marker")
+        assert connection.values(name, 1, committed=True) == []
+    client("send", "loser", name, 0, "b")
+    client("commit", "loser")
+    assert_committed(cluster, name, 0, ["b"] if client.client == "librdkafka" else ["a", "b"])
+    assert_committed(cluster, name, 1, ["ongoing"])

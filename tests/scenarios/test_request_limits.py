@@ -375,7 +375,7 @@ def test_a_batch_that_decompresses_after_the_limit_is_not_overtaken(limited):
     limited.connection.send("Produce", 9, first, second)
     results = limited.connection.receive()["responses"][0]["partition_responses"]
     assert [partition["error_code"] for partition in results] == [0, 0, REQUEST_TIMED_OUT]
-    assert limited.connection.is_closed()
+    assert limited.connection.receive()["responses"][0]["partition_responses"][0]["error_code"] == REQUEST_TIMED_OUT
     assert wire.produce(limited.bystander, "t", 2, batches[2], acks=-1) == (0, 0)
 
 

@@ -389,6 +389,37 @@ TEST_P(UnknownProducerTest, NoBatchTakesThePlaceOfAFirstBatchThatFailsOnTheIoPoo
   EXPECT_EQ(cluster_.log(1, alone).log_end_offset(), Offset{5});
 }
 
+TEST_F(LeaderTest, NoBatchTakesThePlaceOfOneThatFailsWhileTheLogForgetsTheProducer) {
+  const TopicPartition alone = cluster_.create_topic("alone", {{1}}, {{"segment.bytes", "1048576"}});
+  Machine& machine = cluster_.machine(1);
+  SimulatedClient& client = cluster_.connect();
+  const auto send = [&](std::int32_t sequence) { return send_idempotent_to(alone, sequence, {30'000}, &client); };
+  // As above, two batches that arrive together go to the I/O pool, where the second one fails.
+  cluster_.produce(alone, {std::string(MiB - 245, 'v')});
+  ASSERT_EQ(error_of(send(0)), ErrorCode::NONE);
+  bool is_armed = false;
+  machine.disk_faults().before_each_call([&](io::FileCall call, const std::string& path) {
+    if (call != io::FileCall::write || !path.contains("03.log") || std::exchange(is_armed, true)) return;
+    machine.disk_faults().arm({.counted = io::FileCall::write, .fail_at = 1, .sys_errno = ENOMEM});
+  });
+  machine.stall(Thread::io, {500});
+  machine.freeze();
+  cluster_.send_produce(1, alone, {"other"}, Acks::all, {30'000}, &client);
+  const auto first = send(1);
+  cluster_.run_for({50});
+  machine.thaw();
+  cluster_.run_for({50});
+  const auto second = send(2);
+  cluster_.run_for({50});
+  cluster_.log(1, alone).set_producer_expiration({1});
+  ASSERT_EQ(cluster_.log(1, alone).expire_producers(), 1U);
+
+  for (const auto& write : {first, second}) EXPECT_EQ(error_of(write), ErrorCode::KAFKA_STORAGE_ERROR);
+  machine.disk_faults().before_each_call(nullptr);
+  EXPECT_EQ(cluster_.log(1, alone).log_end_offset(), Offset{3});
+  for (const std::int32_t sequence : {1, 2}) EXPECT_EQ(error_of(send(sequence)), ErrorCode::NONE);
+}
+
 // The parameter is the error with which the truncated batch's wait ends.
 class TruncatedBatchTest : public LeaderTest, public testing::WithParamInterface<ErrorCode> {};
 

@@ -26,14 +26,9 @@ namespace {
 
 using protocol::ErrorCode;
 
-// Whether the connection's next request has to wait for the outcome of the batch's append.
-bool must_be_appended_first(const ValidBatch& batch) {
-  // While a disk is stalled, the next requests stay in their socket.
-  if (batch.partition().append_may_wait(ByteCount{std::ssize(batch.validated.batch)})) return true;
-  // If this batch fails, a log that does not know the producer would accept the next one in its place. So
-  // RejectedBatches must learn of the failure first.
-  const record::BatchHeader& header = batch.validated.header;
-  return header.has_producer_id() && !batch.partition().log()->remembers_batch_of({header.producer_id});
+// While a disk is stalled, the connection's next requests stay in their socket.
+bool may_wait_for_disk(const ValidBatch& batch) {
+  return batch.partition().append_may_wait(ByteCount{std::ssize(batch.validated.batch)});
 }
 
 // Takes one request through its steps: authorize, validate, append, wait, respond. Each step ends by starting the next,
@@ -64,7 +59,7 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
                                                                            entry.topic->topic_id, located)
                                   : authorise(call_.exchange(), Operation::write, Resource::topic, entry.topic->name);
       entry.partition = std::move(located.partition);
-      const ErrorCode inherited = context_.rejected_batches.admit(call_.exchange().peer(), entry);
+      const ErrorCode inherited = call_.chain().link(entry);
       ErrorCode error = verdict == Verdict::denied ? ErrorCode::TOPIC_AUTHORIZATION_FAILED : located.error;
       if (error == ErrorCode::NONE) error = inherited;
       if (error != ErrorCode::NONE) call_.reject(entry, error);
@@ -119,7 +114,7 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
     Exchange& exchange = call_.exchange();
     Executor& loop = exchange.loop();
     const bool has_no_response = call_.acks() == ProduceCall::kAcksNone;
-    const bool allows_pipelining = may_start_next_request() && std::ranges::none_of(batches_, must_be_appended_first);
+    const bool allows_pipelining = may_start_next_request() && std::ranges::none_of(batches_, may_wait_for_disk);
 
     context_.gatherer.add(loop, {.batches = batches_,
                                  .held_bytes = exchange.body().size() + rebuilt_bytes_of(batches_),
@@ -149,10 +144,7 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
 
   void respond() {
     Exchange& exchange = call_.exchange();
-    if (validator_.has_postponed_first_batch()) {
-      return exchange.close_instead_of(call_.response(),
-                                       "the first batch of a producer needs memory that other work is using");
-    }
+    call_.settle();
     if (call_.acks() != ProduceCall::kAcksNone) return exchange.answer(call_.response());
     // Without a response, only the end of its connection makes the client look for a new leader.
     const auto failed = std::ranges::find_if(call_.entries(), &ProduceEntry::has_failed);
@@ -164,7 +156,7 @@ class ProduceHandler : public std::enable_shared_from_this<ProduceHandler> {
   // The pipelining rule, for a request whose valid batches are all gathered or appended:
   // docs/contributing/decisions/0002-one-request-at-a-time.md
   bool may_start_next_request() {
-    const bool may_close_connection = call_.acks() == ProduceCall::kAcksNone || validator_.has_postponed_first_batch();
+    const bool may_close_connection = call_.acks() == ProduceCall::kAcksNone;
     const bool is_throttled = call_.exchange().min_pause().value > 0;
     return validator_.is_done() && may_overlap_ && !may_close_connection && !is_throttled;
   }

@@ -565,6 +565,20 @@ TEST_F(ProduceTest, AcknowledgedRecordsOutliveARestart) {
   EXPECT_EQ(produce(batch(idempotent(1, 0, 0))).base_offset, 0);
 }
 
+TEST_F(ProduceTest, TheLastFiveRetriesAreRecognizedAfterARestartOrACrash) {
+  for (const std::int32_t sequence : {0, 2, 4, 6, 8, 10}) produce(batch(idempotent(1, 0, sequence)));
+  for (const bool crashes : {false, true}) {
+    crashes ? broker_.crash() : broker_.restart();
+    EXPECT_EQ(produce(batch(idempotent(1, 0, 0))).error_code, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+    for (const std::int32_t sequence : {2, 4, 6, 8, 10}) {
+      const Answered retry = produce(batch(idempotent(1, 0, sequence)));
+      EXPECT_EQ(retry.error_code, ErrorCode::NONE);
+      EXPECT_EQ(retry.base_offset, sequence);
+    }
+    EXPECT_EQ(log_end(), 12);
+  }
+}
+
 TEST_F(ProduceTest, NoBatchOvertakesAFirstBatchThatFailed) {
   constexpr ErrorCode kUnknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
   const auto send = [&](std::int32_t sequence, const std::string& topic = "late") {
@@ -618,12 +632,9 @@ TEST_F(ProduceTest, NoBatchOvertakesAFirstBatchThatLacksMemory) {
   MemoryPool& pool = *broker_->memory().large_work();
 
   MemoryReservation others = pool.reserve_anyway(pool.capacity());
-  ProduceRequest request;
-  request.acks = -1;
-  add(request, "t", 0, first);
-  EXPECT_EQ(broker_.send<ProduceResponse>(request, kNames, broker_.connect()).outcome().kind,
-            TestOutcome::Kind::closed);
+  EXPECT_EQ(produce(first).error_code, ErrorCode::REQUEST_TIMED_OUT);
   others = MemoryReservation();
+  EXPECT_EQ(produce(second).error_code, ErrorCode::REQUEST_TIMED_OUT);
   EXPECT_EQ(produce(first).base_offset, 0);
 
   // The log knows the producer from here on, and enforces the order by itself.

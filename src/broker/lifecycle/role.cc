@@ -22,6 +22,7 @@
 #include "broker/share_state/coordinator.h"
 #include "broker/tiering/remote_log_manager.h"
 #include "broker/transactions/coordinator.h"
+#include "broker/transactions/in_doubt/resolver.h"
 
 namespace cordwood::broker {
 namespace {
@@ -92,6 +93,7 @@ void Role::apply_to_coordinators(const metadata::ImageChange& change) const {
   broker_.share_partitions().apply(change);
   broker_.groups().apply(change);
   broker_.transactions().follow(*change.after);
+  broker_.transactions().resolver().apply(change);
 }
 
 storage::LogManager::LoadCallbacks Role::load_callbacks(const std::shared_ptr<const metadata::Image>& image,
@@ -121,6 +123,7 @@ Result<void> Role::start_coordinators() const {
   TRY(broker_.groups().start());
   // After the groups, because the transactions that it resumes may have markers for __consumer_offsets.
   broker_.transactions().start();
+  broker_.transactions().resolver().watch_all();
   return {};
 }
 
@@ -128,6 +131,7 @@ void Role::offer_log_to_coordinators(const TopicPartition& partition, const meta
   if (partition.topic == metadata::kConsumerOffsets) broker_.groups().partition_loaded(image);
   if (partition.topic == metadata::kTransactionState) broker_.transactions().follow(image);
   if (partition.topic == metadata::kShareGroupState) broker_.share_coordinator().follow(image);
+  broker_.transactions().resolver().watch(partition);
 }
 
 void Role::offer_log_to_tiering(const TopicPartition& partition) const {

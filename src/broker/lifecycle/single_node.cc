@@ -16,6 +16,7 @@
 #include "broker/security/security.h"
 #include "broker/share_state/coordinator.h"
 #include "broker/transactions/coordinator.h"
+#include "broker/transactions/in_doubt/resolver.h"
 #include "broker/transactions/producer_ids_in_use.h"
 
 namespace cordwood::broker {
@@ -136,10 +137,11 @@ Result<void> SingleNode::lead() {
   TRY(start_coordinators());
   coordinators_follow_ = true;
   record_cordoned_directories(*controller_->image());
-  // Catches up with a log of a coordinator that finished loading while the coordinators started.
+  // Catches up with a log that finished loading while the coordinators started.
   controller_->run_between_changes([this](const metadata::Image& image) {
     broker().groups().partition_loaded(image);
     broker().transactions().follow(image);
+    broker().transactions().resolver().watch_all();
     broker().share_coordinator().follow(image);
   });
   start_log_upkeep();

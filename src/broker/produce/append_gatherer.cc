@@ -157,9 +157,10 @@ class alignas(kFalseSharingBytes) AppendGatherer::OfLoop : public std::enable_sh
     Reused<std::vector<storage::TransactionRules>> rules;  // empty if no batch needs more than the defaults
     for (const auto& [batch, request] : group) {
       batches.push_back(batch->validated.batch);
-      if (!batch->entry->transaction_rules.requires_verification) continue;
+      const storage::TransactionRules& own = batch->entry->transaction_rules;
+      if (!own.requires_verification && !own.needs_predecessor) continue;
       rules.resize(group.size());
-      rules[batches.size() - 1] = batch->entry->transaction_rules;
+      rules[batches.size() - 1] = own;
     }
     auto results = group.front().batch->partition().try_append_all(batches, storage::AppendOrigin::client, rules);
     if (!results) return queue_group(group, batches, rules);

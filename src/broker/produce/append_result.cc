@@ -42,14 +42,6 @@ void set_append_error(ProduceCall& call, const ValidBatch& batch) {
       }
       break;
   }
-
-  RejectedBatches& rejected = call.context().rejected_batches;
-  const protocol::Peer& peer = call.exchange().peer();
-  const record::BatchHeader& header = batch.validated.header;
-  if (appended.code == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) {
-    result.error_code = rejected.take_error_before(peer, *batch.entry, header).value_or(appended.code);
-  }
-  rejected.add(peer, *batch.entry, header, result.error_code);
 }
 
 }  // namespace
@@ -70,8 +62,7 @@ std::optional<ProduceWait> take_append_result(ProduceCall& call, const ValidBatc
     const Offset end = next(appended.last_offset);
     if (batch.partition().replication_outcome(appended.leader_epoch, end) != ErrorCode::NONE) wait.replicate_to = end;
   }
-  wait.needs_search = error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && call.acks() != ProduceCall::kAcksNone &&
-                      role.searches_forgotten_batches();
+  wait.needs_search = error == ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER && call.acks() != ProduceCall::kAcksNone;
   if (!wait.needs_flush && !wait.replicate_to && !wait.needs_search) return std::nullopt;
   return wait;
 }

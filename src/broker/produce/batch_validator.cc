@@ -27,12 +27,6 @@ bool is_compressed(BytesView records) {
   return header && header->codec_bits() != 0;
 }
 
-// Whether the batch starts the sequence of a producer that has no transaction.
-bool is_first_idempotent_batch(BytesView records) {
-  const std::optional<record::BatchHeader> header = peek_batch_header(records);
-  return header && header->has_producer_id() && !header->is_transactional() && header->base_sequence == 0;
-}
-
 // The decoder returns bytes to read. These are the same ones, to be rewritten where they lie.
 MutableBytesView writable_in(MutableBytesView body, BytesView records) {
   if (records.empty()) return body.first(0);
@@ -78,10 +72,6 @@ std::optional<ErrorCode> BatchValidator::validate_entry(const ProduceEntry& entr
     // Clients retry after this error, and the first batch of a request always has the whole budget.
     entry.result->error_message = fmt::format("The request decompresses to more than {} MiB. Send this batch again.",
                                               kMaxDecompressedBytes / MiB);
-    // See has_postponed_first_batch(). Here the response is needed, or the client would repeat the whole request.
-    if (is_first_idempotent_batch(records)) {
-      call_.exchange().close_after_response("the first batch of a producer must be sent again");
-    }
     return ErrorCode::REQUEST_TIMED_OUT;
   }
   const bool is_on_loop = !RequestWorker::is_current_thread();
@@ -100,7 +90,6 @@ std::optional<ErrorCode> BatchValidator::validate_entry(const ProduceEntry& entr
     return ErrorCode::NONE;
   }
   if (validated.fault == record::ProduceFault::unknown_server_error) codec_bytes_ += kCorruptBatchCost;
-  if (lacks_memory && is_first_idempotent_batch(records)) has_postponed_first_batch_ = true;
   describe_fault(entry, validated);
   return error_code_of(validated.fault);
 }

@@ -31,11 +31,6 @@ class BatchValidator {
   Next validate(std::vector<ValidBatch>& valid);
   bool is_done() const { return next_entry_ == call_.entries().size(); }
 
-  // Whether the first batch of an idempotent producer was rejected for lack of memory. A log accepts any sequence from
-  // a producer that it does not know. It would therefore append the next pipelined batch, and then reject every retry
-  // of the first. So the connection must be closed, after which the client sends both again in order.
-  bool has_postponed_first_batch() const { return has_postponed_first_batch_; }
-
  private:
   // Returns nullopt, and changes no result, if the entry needs the request worker.
   std::optional<protocol::ErrorCode> validate_entry(const ProduceEntry& entry, std::vector<ValidBatch>& valid);
@@ -49,7 +44,6 @@ class BatchValidator {
   std::int64_t decompressed_bytes_ = 0;
   std::int64_t codec_bytes_ = 0;  // decompressed, or possibly recompressed
   std::size_t record_errors_left_ = kMaxRecordErrors;
-  bool has_postponed_first_batch_ = false;
 };
 
 }  // namespace cordwood::broker

@@ -7,7 +7,7 @@
 #include "broker/api/request_worker.h"
 #include "broker/common/service_environment.h"
 #include "broker/produce/append_gatherer.h"
-#include "broker/produce/rejected_batches.h"
+#include "broker/produce/batch_chain.h"
 #include "broker/replication/delayed_operation.h"
 #include "broker/replication/log_failures.h"
 #include "broker/replication/partition_flusher.h"
@@ -31,7 +31,7 @@ struct ProduceContext {
   const ByteCount max_whole_batch_on_loop;  // a batch that decompresses to more is validated as a stream
 
   AppendGatherer gatherer{env.io_pool};
-  RejectedBatches rejected_batches{env.clock};
+  BatchChain::FailureCount chained_failures = std::make_shared<std::atomic<std::size_t>>(0);
   RemoteTier* remote_tier = nullptr;  // null unless remote storage is configured
 };
 

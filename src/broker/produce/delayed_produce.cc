@@ -44,11 +44,7 @@ class DelayedProduce final : public DelayedOperation {
  private:
   enum class Deadline : std::uint8_t { not_set, set, passed };
 
-  // The broker may truncate the batch as a follower, and lead again before the producer's next batch arrives.
-  void fail(const ProduceWait& wait, ErrorCode error) {
-    call_.fail(*wait.entry, error);
-    call_.context().rejected_batches.add(call_.exchange().peer(), *wait.entry, wait.batch, error);
-  }
+  void fail(const ProduceWait& wait, ErrorCode error) { call_.fail(*wait.entry, error); }
 
   void start_flush(ProduceWait& wait) {
     const auto flushed = [this, weak = weak_from_this(), &wait](const Result<void>& result) {

@@ -12,6 +12,8 @@
 
 namespace cordwood::broker {
 
+struct BatchLink;
+
 // One partition of a request.
 struct ProduceEntry {
   PartitionId index() const { return PartitionId{data->index}; }
@@ -23,7 +25,8 @@ struct ProduceEntry {
   const protocol::ProduceRequest::Partition* data = nullptr;
   protocol::ProduceResponse::Partition* result = nullptr;
   std::shared_ptr<Partition> partition = nullptr;  // set by the authorization, if this broker has it
-  storage::TransactionRules transaction_rules{};   // set by the TransactionCheck
+  storage::TransactionRules transaction_rules{};   // set by the BatchChain and the TransactionCheck
+  std::shared_ptr<BatchLink> link = nullptr;       // set by the BatchChain for an idempotent batch
 };
 
 enum class TopicsNamed : std::uint8_t { by_name, by_id };

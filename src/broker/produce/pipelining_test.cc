@@ -14,6 +14,7 @@
 #include "broker/api/request_limits.h"
 #include "broker/api/request_worker.h"
 #include "broker/broker_testing.h"
+#include "broker/produce/context.h"
 #include "broker/simulation/owned_frame.h"
 #include "protocol/messages/alter_client_quotas.h"
 #include "protocol/messages/produce.h"
@@ -39,6 +40,9 @@ class QueueChannel final : public protocol::ResponseChannel, public std::enable_
   }
   void close(std::uint64_t sequence, std::string why) override {
     on_loop([this, sequence, why = std::move(why)] { queue.fail(sequence, why); });
+  }
+  void close_after(std::uint64_t sequence, std::string why) override {
+    on_loop([this, sequence, why = std::move(why)] { queue.close_after(sequence, why); });
   }
   void allow_pipelining(std::uint64_t sequence, std::int16_t api_key) override {
     on_loop([this, sequence, api_key] { queue.allow_pipelining(sequence, api_key); });
@@ -175,7 +179,16 @@ TEST_F(ProducePipelining, NothingFollowsAFailedRequestWithoutAcks) {
   EXPECT_EQ(queue().state(), State::failed);
 }
 
-TEST_F(ProducePipelining, NorAnyRequestWithoutAcksBeforeItsOutcome) {
+TEST_F(ProducePipelining, AFailureBeyondTheLimitOfTheChainsEndsItsConnection) {
+  *broker_->produce_context().chained_failures = BatchChain::kMaxFailures - 1;
+  start({batch_of({0})}, 1, "unknown");
+  EXPECT_EQ(step(), 1);
+  start({batch_of({0})}, 1, "also unknown");
+  EXPECT_EQ(step(), 1);
+  EXPECT_EQ(queue().state(), State::finished);
+}
+
+TEST_F(ProducePipelining, NothingFollowsAnyRequestWithoutAcksBeforeItsOutcome) {
   broker_.create_topic("rolling", 1, {{"segment.bytes", "1048576"}});
   broker_.produce("rolling", 0, {std::string(600'000, 'v')});
   EXPECT_EQ(start({batch_of({.value_size = 600'000})}, 0, "rolling"), State::busy) << "a roll needs the I/O pool";

@@ -1,5 +1,8 @@
 #include "broker/produce/produce_call.h"
 
+#include <algorithm>
+#include <memory>
+
 #include "broker/api/partition_errors.h"
 
 namespace cordwood::broker {
@@ -10,6 +13,22 @@ bool ProduceCall::decode() {
   if (!exchange_.decode(messages_->request)) return false;
   messages_->lay_out(names_topics_by_id() ? TopicsNamed::by_id : TopicsNamed::by_name);
   return true;
+}
+
+BatchChain& ProduceCall::chain() const {
+  std::shared_ptr<protocol::ProduceState>& state = exchange_.peer().produce;
+  if (!state) state = std::make_shared<BatchChain>(context_.chained_failures);
+  return static_cast<BatchChain&>(*state);
+}
+
+void ProduceCall::settle() {
+  for (const ProduceEntry& entry : entries()) {
+    if (const ErrorCode error = chain().settle(entry); error != entry.result->error_code) fail(entry, error);
+  }
+  const auto is_failed_link = [](const ProduceEntry& entry) { return entry.link && entry.has_failed(); };
+  if (acks() != kAcksNone && std::ranges::any_of(entries(), is_failed_link) && chain().is_over_limit()) {
+    exchange_.close_after_response("too many idempotent batches have failed");
+  }
 }
 
 Located ProduceCall::locate(const ProduceEntry& entry) const {
@@ -35,9 +54,6 @@ void ProduceCall::reject(const ProduceEntry& entry, ErrorCode error) {
   // it looks for the log.
   const bool is_counted = error != ErrorCode::TOPIC_AUTHORIZATION_FAILED && error != ErrorCode::INVALID_REQUIRED_ACKS;
   if (entry.partition && is_counted) entry.partition->count_produce_requests(1, error);
-  if (const auto header = peek_batch_header(entry.records())) {
-    context_.rejected_batches.add(exchange_.peer(), entry, *header, error);
-  }
 }
 
 void ProduceCall::reject_all(ErrorCode error, const std::optional<std::string>& message) {

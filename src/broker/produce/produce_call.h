@@ -37,12 +37,16 @@ class ProduceCall {
   std::int16_t acks() const { return request().acks; }
   bool names_topics_by_id() const { return exchange_.version() >= kTopicIdsProduceVersion; }
 
+  BatchChain& chain() const;  // of the connection
+  // Makes the results final, and passes them on to the connection's later batches.
+  void settle();
+
   // Looks up the partition that the entry names, unless the pipeline has chosen an error for it.
   Located locate(const ProduceEntry& entry) const;
 
   // Sets the entry's error. NOT_LEADER_OR_FOLLOWER also names the current leader (KIP-951).
   void fail(const ProduceEntry& entry, protocol::ErrorCode error);
-  // The same for a batch that does not reach its log. It is counted, and remembered for the batches after it.
+  // The same for a batch that does not reach its log. It is counted in the metrics.
   void reject(const ProduceEntry& entry, protocol::ErrorCode error);
   // Replaces the results of all entries.
   void reject_all(protocol::ErrorCode error, const std::optional<std::string>& message);

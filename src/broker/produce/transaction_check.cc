@@ -159,7 +159,8 @@ void TransactionCheck::apply(ProduceCall& call) const {
   for (const Batch& batch : batches_) {
     ProduceEntry& entry = *batch.entry;
     if (batch.verification.error == ErrorCode::NONE) {
-      entry.transaction_rules = {.requires_verification = true, .guard = batch.verification.guard};
+      entry.transaction_rules.requires_verification = true;
+      entry.transaction_rules.guard = batch.verification.guard;
     } else {
       call.reject(entry, produce_error_of(batch.verification.error, mode_, entry.result->error_message));
     }

@@ -47,6 +47,10 @@ void LocalMarkerChannel::write_one(const TxnMarker& marker, const TopicPartition
     const bool exists = env_.image()->partition(name) != nullptr;
     return done(exists ? ErrorCode::NOT_LEADER_OR_FOLLOWER : ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
   }
+  // Before KIP-890, only this marker separates the aborted records from the producer's next transaction.
+  if (marker.result == TxnResult::abort && !append_rules_of(marker).marker_bumps_epoch) {
+    done = after_flush(partition, std::move(done));
+  }
   if (name.topic == metadata::kConsumerOffsets) {
     return write_offsets_marker_(name.partition, marker, [done = std::move(done)](ErrorCode code) {
       const bool is_unavailable = code == ErrorCode::NOT_COORDINATOR || code == ErrorCode::COORDINATOR_NOT_AVAILABLE ||
@@ -59,6 +63,17 @@ void LocalMarkerChannel::write_one(const TxnMarker& marker, const TopicPartition
     return done(ErrorCode::NOT_ENOUGH_REPLICAS);
   }
   append(marker, partition, std::move(done));
+}
+
+LocalMarkerChannel::PartitionDone LocalMarkerChannel::after_flush(const std::shared_ptr<Partition>& partition,
+                                                                  PartitionDone done) {
+  return [&pool = env_.io_pool, partition, done = std::move(done)](ErrorCode code) {
+    if (code != ErrorCode::NONE) return done(code);
+    const auto flush = [partition, done] {
+      done(partition->log()->flush_records() ? ErrorCode::NONE : ErrorCode::KAFKA_STORAGE_ERROR);
+    };
+    if (!pool.post(partition->write_lane(), flush)) flush();
+  };
 }
 
 void LocalMarkerChannel::append(const TxnMarker& marker, const std::shared_ptr<Partition>& partition,

@@ -3,7 +3,8 @@
 // For each partition the channel
 //   1. appends the marker, on the calling thread if that cannot wait for the disk and otherwise on the I/O pool,
 //   2. waits for the flush, if flush.messages made one due,
-//   3. waits for the high watermark to pass the marker, for at most 30 seconds.
+//   3. waits for the high watermark to pass the marker, for at most 30 seconds,
+//   4. fsyncs an ABORT marker that does not bump the epoch.
 // Markers are accepted on a disk that is too full for records, because an open transaction holds back its readers.
 // Thread safety: safe for all threads.
 #pragma once
@@ -46,6 +47,7 @@ class LocalMarkerChannel final : public MarkerChannel {
 
  private:
   void write_one(const TxnMarker& marker, const TopicPartition& name, PartitionDone done);
+  PartitionDone after_flush(const std::shared_ptr<Partition>& partition, PartitionDone done);
   void append(const TxnMarker& marker, const std::shared_ptr<Partition>& partition, PartitionDone done);
   void acknowledge(const std::shared_ptr<Partition>& partition, const Partition::Appended& appended,
                    PartitionDone done);

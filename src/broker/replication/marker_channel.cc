@@ -14,7 +14,7 @@ ByteVector encode_marker(const TxnMarker& marker, TimestampMs now) {
 }
 
 storage::TransactionRules append_rules_of(const TxnMarker& marker) {
-  return {.marker_bumps_epoch = marker.transaction_version >= 2};
+  return {.marker_bumps_epoch = marker.transaction_version >= 2, .marker_only_after = marker.only_after};
 }
 
 }  // namespace cordwood::broker

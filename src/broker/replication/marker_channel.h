@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 
 #include "base/bytes.h"
@@ -24,6 +25,9 @@ struct TxnMarker {
   std::int32_t coordinator_epoch = -1;
   // From version 2 on, `producer_epoch` is higher than the epoch of the transaction's records (KIP-890, KIP-1228).
   std::int16_t transaction_version = 0;
+  // Only for this broker's partitions. If set, the marker fails with INVALID_TXN_STATE unless the producer's
+  // transaction is open and has its last record at this offset.
+  std::optional<Offset> only_after = std::nullopt;
 };
 
 // The control batch of a marker. Append it with AppendOrigin::coordinator and append_rules_of(marker).

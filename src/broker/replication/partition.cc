@@ -5,6 +5,7 @@
 
 #include "base/threads/spares.h"
 #include "broker/config.h"
+#include "broker/replication/leader/in_doubt_transactions.h"
 #include "broker/replication/leader/replica_tracker.h"
 #include "broker/storage_errors.h"
 
@@ -63,7 +64,8 @@ Partition::Verification verification_of(const storage::VerificationStart& start)
 }  // namespace
 
 Partition::Partition(TopicPartition name, Uuid topic_id, NodeId this_node, std::shared_ptr<storage::PartitionLog> log)
-    : name_(std::move(name)), topic_id_(topic_id), this_node_(this_node), log_(std::move(log)) {}
+    : name_(std::move(name)), topic_id_(topic_id), this_node_(this_node), log_(std::move(log)),
+      in_doubt_(std::make_unique<InDoubtTransactions>()) {}
 
 Partition::~Partition() = default;
 
@@ -98,6 +100,7 @@ Result<void> Partition::apply(const metadata::PartitionState& state) {
     Role role = {.leader = state.leader, .leader_epoch = state.leader_epoch, .replicas = state.replicas};
     const bool will_lead = role.leader == this_node_ && !retired_ && !lost_;
     const bool continues_epoch = leads() && role_.leader_epoch == role.leader_epoch;
+    if (!will_lead || !continues_epoch) in_doubt_->clear();
     // The log is prepared first, because readers see the new role as soon as it is stored.
     if (will_lead) {
       // An epoch without records is on the disk as well: OffsetForLeaderEpoch must know where it began.
@@ -110,6 +113,7 @@ Result<void> Partition::apply(const metadata::PartitionState& state) {
       role.epoch_start_offset = continues_epoch ? role_.epoch_start_offset : log_->log_end_offset();
       role.has_followers = std::ranges::any_of(state.replicas, [this](NodeId id) { return id != this_node_; });
       if (!role.has_followers) log_->set_high_watermark(log_->settled_end());
+      if (!continues_epoch) in_doubt_->add_open(*log_);
     }
     std::optional<Offset> decided;
     {
@@ -267,11 +271,22 @@ Partition::Appended Partition::append_locked(MutableBytesView batch, storage::Ap
     count_produce_requests(1, refused->code);
     return std::move(*refused);
   }
+  if (!in_doubt_->empty() && in_doubt_->blocks(record::BatchView(batch).header(), rules)) {
+    Appended blocked;
+    blocked.fault = storage::AppendFault::storage_error;
+    blocked.code = ErrorCode::NOT_ENOUGH_REPLICAS;
+    count_produce_requests(1, blocked.code);
+    return blocked;
+  }
   Appended appended{log_->append_as_leader(batch, LeaderEpoch{role_.leader_epoch}, origin, rules, due_flush)};
   appended.code = error_code_of(appended);
   appended.leader_epoch = LeaderEpoch{role_.leader_epoch};
   count_produce_requests(1, appended.code);
   if (added_records(appended)) {
+    if (!in_doubt_->empty()) {
+      const record::BatchHeader header = record::BatchView(batch).header();
+      if (header.is_control()) in_doubt_->erase(ProducerId{header.producer_id});
+    }
     count_appended(record_count(appended), batch.size());
     advance_high_watermark();
   }
@@ -282,9 +297,16 @@ std::vector<Partition::Appended> Partition::append_all_locked(std::span<const Mu
                                                               storage::AppendOrigin origin,
                                                               std::span<const storage::TransactionRules> rules) {
   auto all = take_spare<std::vector<Appended>>();
-  if (batches.size() == 1) {
-    all.push_back(append_locked(batches.front(), origin, rules.empty() ? storage::TransactionRules() : rules.front(),
-                                storage::DueFlush::by_caller));
+  const auto is_in_doubt = [this](BytesView batch) {
+    return in_doubt_->contains(ProducerId{record::BatchView(batch).header().producer_id});
+  };
+  if (batches.size() == 1 || (!in_doubt_->empty() && std::ranges::any_of(batches, is_in_doubt))) {
+    for (std::size_t i = 0; i < batches.size(); ++i) {
+      const storage::TransactionRules own = rules.empty() ? storage::TransactionRules() : rules[i];
+      // As in the log, no batch is tried after a failed write.
+      const bool has_failed = i > 0 && all.back().error;
+      all.push_back(has_failed ? all.back() : append_locked(batches[i], origin, own, storage::DueFlush::by_caller));
+    }
     return all;
   }
   count_produce_requests(batches.size(), ErrorCode::NONE);

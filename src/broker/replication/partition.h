@@ -30,6 +30,7 @@
 
 namespace cordwood::broker {
 
+class InDoubtTransactions;
 class ReplicaTracker;
 struct LeaderLog;
 
@@ -111,6 +112,9 @@ class Partition {
   Verification begin_verification(const storage::TransactionalWrite& write);
   // For an event loop. Returns nullopt, and changes nothing, if begin_verification() may wait. Call that on write_lane().
   std::optional<Verification> try_begin_verification(const storage::TransactionalWrite& write);
+
+  // Internal. An append that one of these blocks fails with NOT_ENOUGH_REPLICAS, which clients and coordinators retry.
+  InDoubtTransactions& in_doubt() const { return *in_doubt_; }
 
   // Whether the ISR is large enough for a write with acks=all under this min.insync.replicas.
   bool has_enough_replicas(std::int32_t min_insync_replicas) const;
@@ -206,6 +210,7 @@ class Partition {
   const Uuid topic_id_;
   const NodeId this_node_;
   const std::shared_ptr<storage::PartitionLog> log_;
+  const std::unique_ptr<InDoubtTransactions> in_doubt_;
 
   bool leads() const;  // with either lock held
   protocol::ErrorCode why_not_leader() const;  // with either lock held; NONE when it leads

@@ -57,9 +57,6 @@ class ClusterRole {
   // Whether a batch may be appended to `partition` before an earlier one of its producer has its response. Every broker
   // that could serve the partition next must then recognize the retries of both.
   virtual bool may_overlap_batches(const TopicPartition& partition) const = 0;
-  // Whether a batch that is out of sequence may be such a retry, so that the leader must search the log before it
-  // rejects the batch (replication/leader/forgotten_batches.h).
-  virtual bool searches_forgotten_batches() const = 0;
   // Has the controller hand out no producer id below `first_unused`. Does nothing in a cluster, where ids that this
   // broker has not seen allocated are normal, because other brokers hand them out.
   virtual void reserve_producer_ids_below(std::int64_t first_unused) = 0;

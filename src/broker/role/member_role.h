@@ -33,7 +33,6 @@ class MemberRole final : public ClusterRole {
   bool expects_replica(const metadata::PartitionState& partition) const override;
 
   bool may_overlap_batches(const TopicPartition& partition) const override;
-  bool searches_forgotten_batches() const override { return true; }
   void reserve_producer_ids_below(std::int64_t /*first_unused*/) override {}
 
   protocol::ClientLoop* control_loop() const override { return &control_loop_; }

@@ -30,7 +30,6 @@ class SingleNodeRole final : public ClusterRole {
 
   // Kafka may take the directory over after a crash, and it recognizes only the retry of the last batch.
   bool may_overlap_batches(const TopicPartition& /*partition*/) const override { return false; }
-  bool searches_forgotten_batches() const override { return false; }
   void reserve_producer_ids_below(std::int64_t first_unused) override;
 
   protocol::ClientLoop* control_loop() const override { return nullptr; }

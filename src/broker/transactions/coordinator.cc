@@ -9,6 +9,7 @@
 #include "broker/coordinator/runtime.h"
 #include "broker/metadata/features.h"
 #include "broker/metadata/topic_name.h"
+#include "broker/transactions/in_doubt/resolver.h"
 #include "broker/transactions/remote/remote_channels.h"
 #include "broker/transactions/shard_dependencies.h"
 #include "broker/transactions/transaction_shard.h"
@@ -50,6 +51,9 @@ Coordinator::Coordinator(const ServiceEnvironment& env, ClusterRole& role, const
       env, partitions, flusher, transaction_runtime_options(), [shared](PartitionId /*partition*/, LeaderEpoch epoch) {
         return std::make_unique<TransactionShard>(shared, epoch);
       });
+  resolver_ = std::make_unique<InDoubtResolver>(
+      CoordinatorReader::Dependencies{env, role, partitions, *this, remote_ ? &remote_->client() : nullptr},
+      local_markers);
 }
 
 Coordinator::~Coordinator() = default;

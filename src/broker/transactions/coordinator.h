@@ -40,6 +40,7 @@ class ShardTable;
 
 namespace cordwood::broker::transactions {
 
+class InDoubtResolver;
 class RemoteChannels;
 class TransactionShard;
 
@@ -86,6 +87,7 @@ class Coordinator final : public VerificationChannel {
   const coordinator::ShardTable& shards() const;
 
   LoadedEpochs& loaded_epochs() { return loaded_epochs_; }
+  InDoubtResolver& resolver() { return *resolver_; }  // internal
 
  private:
   protocol::ErrorCode validate(std::string_view transactional_id, const Command& command) const;
@@ -105,6 +107,7 @@ class Coordinator final : public VerificationChannel {
 
   std::unique_ptr<RemoteChannels> remote_;  // null without other brokers
   std::unique_ptr<coordinator::CoordinatorRuntime<TransactionShard>> runtime_;
+  std::unique_ptr<InDoubtResolver> resolver_;
 };
 
 }  // namespace cordwood::broker::transactions

@@ -54,20 +54,21 @@ class TransactionCoordinatorTest : public ::testing::Test {
   void crash_and_hold_up(const std::string& directory) {
     for (const auto& log : broker_.broker().logs().all()) ASSERT_TRUE(log->flush());
     broker_->start_options.loading_grace = DurationMs{0};
-    broker_->close_gate_for_start("/" + directory + "/");
+    broker_->close_gate_for_start("/" + directory + "/0");
     broker_->crash();
     ASSERT_EQ(broker_.broker().partitions().loading(), 1U);
   }
 
-  void append_and_restart(const std::string& topic, ByteVector batch) {
-    const auto partition = broker_.broker().partitions().find(topic, PartitionId{0});
-    ASSERT_EQ(partition->append(batch, storage::AppendOrigin::coordinator).code, ErrorCode::NONE);
-    broker_->restart();
-  }
-  void store_and_restart(const EncodedTransaction& encoded) {
+  void store(const EncodedTransaction& encoded) {
     record::BatchBuilder builder({});
     builder.add(broker_->clock().now(), BytesView(encoded.key), BytesView(*encoded.value));
-    append_and_restart(std::string(metadata::kTransactionState), builder.build());
+    ByteVector batch = builder.build();
+    const auto partition = broker_.broker().partitions().find(metadata::kTransactionState, PartitionId{0});
+    ASSERT_EQ(partition->append(batch, storage::AppendOrigin::coordinator).code, ErrorCode::NONE);
+  }
+  void store_and_restart(const EncodedTransaction& encoded) {
+    store(encoded);
+    broker_->restart();
   }
   void store_and_restart(const Transaction& transaction) {
     store_and_restart(encode_transaction({"tx", transaction}, kNew));
@@ -111,6 +112,7 @@ TEST_F(TransactionCoordinatorTest, BothGenerationsAtEveryFeatureLevel) {
         ASSERT_EQ(broker_.produce(producer, "b", generation), ErrorCode::NONE);
         broker_->restart();
         ASSERT_EQ(broker_.end(producer, commits, generation), ErrorCode::NONE);
+        step_until([&] { broker_->step(); }, [&] { return state() != prepare_abort; });
         EXPECT_EQ(state(), commits ? complete_commit : complete_abort);
         EXPECT_EQ(broker_.transaction("tx").producer.epoch.value, epoch + (generation == kNew ? 1 : 0));
         expected += std::string(expected.empty() ? "" : " ") + (commits ? "data COMMIT" : "data ABORT");
@@ -289,6 +291,41 @@ TEST_F(TransactionCoordinatorTest, AMarkerWaitsForAPartitionThatIsLoading) {
   step_until([&] { broker_.advance({1}); }, [&] { return state() == complete_commit; });
   EXPECT_EQ(broker_.batches("a"), "data COMMIT");
   EXPECT_EQ(broker_.batches("b"), "data data COMMIT");
+}
+
+TEST_F(TransactionCoordinatorTest, APartitionThatLoadsLateEndsItsLostTransactionBeforeTheNextOneAddsIt) {
+  broker_->produce("b", 0, {std::string(kSlowLogBytes, 'x')});
+  TestProducer producer = broker_.init("tx");
+  const Transaction before = broker_.transaction("tx");
+  ASSERT_EQ(broker_.add(producer, {"b"}), ErrorCode::NONE);
+  ASSERT_EQ(broker_.produce(producer, "b", kOld), ErrorCode::NONE);
+  store(encode_transaction({"tx", before}, kNew));
+  crash_and_hold_up("b-0");
+  EXPECT_EQ(broker_.add(producer, {"b"}), ErrorCode::CONCURRENT_TRANSACTIONS);
+
+  broker_->gate().open_gate();
+  step_until([&] { broker_.advance({10}); }, [&] { return broker_.add(producer, {"b"}) == ErrorCode::NONE; });
+  EXPECT_EQ(broker_.batches("b"), "data data ABORT");
+}
+
+TEST_F(TransactionCoordinatorTest, AConditionalMarkerEndsOnlyAnUnchangedTransaction) {
+  const TestProducer producer = begin({"a", "a"});
+  const auto abort_after = [&](std::int64_t offset) {
+    const std::vector<TopicPartition> partitions{{"a", PartitionId{0}}};
+    const TxnMarker marker{
+        .producer_id = {producer.id}, .producer_epoch = {producer.epoch}, .only_after = Offset{offset}};
+    std::optional<ErrorCode> result;
+    broker_.broker().marker_channel().write(marker, partitions, [&](auto errors) { result = errors[0]; });
+    broker_->step_until([&] { return result.has_value(); });
+    return *result;
+  };
+  const auto partition = broker_.broker().partitions().find("a", PartitionId{0});
+  const storage::TransactionalWrite next_epoch{{producer.id}, {1}, 0};
+  const storage::VerificationGuard guard = partition->begin_verification(next_epoch).guard;
+  EXPECT_EQ(abort_after(0), ErrorCode::INVALID_TXN_STATE);
+  EXPECT_EQ(abort_after(1), ErrorCode::NONE);
+  EXPECT_EQ(abort_after(1), ErrorCode::INVALID_TXN_STATE);
+  EXPECT_EQ(partition->begin_verification(next_epoch).guard, guard);
 }
 
 TEST_F(TransactionCoordinatorTest, ItsOwnLogLoadsLate) {

@@ -7,6 +7,7 @@
 
 #include "broker/configs/topic_configs.h"
 #include "broker/metadata/controller/adoption_survey.h"
+#include "broker/replication/leader/in_doubt_transactions.h"
 #include "broker/transactions/producer_ids_in_use.h"
 #include "broker/transactions/shard_dependencies.h"
 #include "broker/transactions/timely_producer_id.h"
@@ -39,6 +40,9 @@ void TransactionShard::handle(std::shared_ptr<PendingCommand> pending, Operation
   if (decision.obstacle == Decision::Obstacle::completing && allows_waiting_ && !pending->has_waited) {
     return wait_for_completion(std::move(pending), operation);
   }
+  if (decision.next && may_merge_transactions(current, *decision.next)) {
+    decision = {Reply::failure(ErrorCode::CONCURRENT_TRANSACTIONS), std::nullopt};
+  }
   if (decision.next) write_decision(*pending, *std::move(decision.next), operation);
   operation.respond([pending = std::move(pending), reply = std::move(decision.reply)](ErrorCode write_error) {
     pending->done(write_error == ErrorCode::NONE ? reply : Reply::failure(write_error));
@@ -55,6 +59,18 @@ Circumstances TransactionShard::circumstances_of(const PendingCommand& pending, 
     circumstances.epoch_in_partitions = shared_->loaded_epochs.find(current->producer.id);
   }
   return circumstances;
+}
+
+// Before KIP-890, a transaction in doubt looks like a part of the next one as soon as that has added its partition.
+bool TransactionShard::may_merge_transactions(const Transaction* current, const Transaction& next) const {
+  if (next.state != TransactionState::ongoing || next.client_version >= TransactionVersion::v2) return false;
+  return std::ranges::any_of(next.partitions, [&](const TopicPartition& name) {
+    if (current != nullptr && current->contains(name)) return false;
+    if (!shared_->role.can_fail_over() && shared_->partitions.is_loading(name.topic, name.partition)) return true;
+    const std::shared_ptr<Partition> partition = shared_->partitions.find(name);
+    return partition && !partition->in_doubt().empty() && partition->leadership().is_leader &&
+           partition->in_doubt().blocks_new_transaction(next.producer.id);
+  });
 }
 
 void TransactionShard::write_decision(const PendingCommand& pending, Transaction next, Operation& operation) {
@@ -83,6 +99,9 @@ void TransactionShard::write_decision(const PendingCommand& pending, Transaction
 // forget their transaction. If it lost Ongoing, the transaction would hang in the partition. If it lost PrepareCommit,
 // it would abort a transaction that the client and some partitions know as committed.
 bool TransactionShard::needs_flush(const Transaction& transaction) const {
+  // A client from before KIP-890 keeps its epoch, so its next commit would include a transaction whose abort was lost.
+  if (transaction.state == TransactionState::prepare_abort && transaction.client_version < TransactionVersion::v2)
+    return true;
   const std::string* checked_topic = nullptr;
   for (const TopicPartition& name : transaction.partitions) {
     if (checked_topic != nullptr && *checked_topic == name.topic) continue;

@@ -66,6 +66,7 @@ class TransactionShard final : public coordinator::StateMachine {
 
  private:
   Circumstances circumstances_of(const PendingCommand& pending, const Transaction* current) const;
+  bool may_merge_transactions(const Transaction* current, const Transaction& next) const;
   void write_decision(const PendingCommand& pending, Transaction next, coordinator::Operation& operation);
   bool needs_flush(const Transaction& transaction) const;
   bool flushes_every_record(const TopicPartition& name) const;

@@ -19,6 +19,21 @@ bool needs_guard(const ProducerState& producers, const record::BatchHeader& batc
          !has_open_transaction_at(find_producer_entry(producers, batch.producer_id), batch.producer_epoch);
 }
 
+// Checks what the caller assumes about the producer's last batch.
+ProducerFault check_last_batch(const ProducerState& producers, const record::BatchHeader& batch,
+                               const TransactionRules& rules) {
+  if (!rules.needs_predecessor && !rules.marker_only_after) return ProducerFault::none;
+  const ProducerEntry* producer = find_producer_entry(producers, batch.producer_id);
+  if (rules.marker_only_after) {
+    const auto epoch = static_cast<std::int16_t>(batch.producer_epoch - (rules.marker_bumps_epoch ? 1 : 0));
+    const bool is_unchanged =
+        has_open_transaction_at(producer, epoch) && producer->newest_offset() == rules.marker_only_after;
+    return is_unchanged ? ProducerFault::none : ProducerFault::invalid_txn_state;
+  }
+  const bool is_known = producer != nullptr && producer->epoch == batch.producer_epoch && !producer->batches.empty();
+  return is_known ? ProducerFault::none : ProducerFault::out_of_order_sequence;
+}
+
 }  // namespace
 
 VerificationStart PendingVerifications::begin(const ProducerState& producers, const TransactionalWrite& write,
@@ -45,7 +60,8 @@ VerificationStart PendingVerifications::begin(const ProducerState& producers, co
 
 bool PendingVerifications::applies_to(const ProducerState& producers, const record::BatchHeader& batch,
                                       const TransactionRules& rules) const {
-  return (!entries_.empty() && entries_.contains(batch.producer_id)) || needs_guard(producers, batch, rules);
+  return (!entries_.empty() && entries_.contains(batch.producer_id)) || needs_guard(producers, batch, rules) ||
+         check_last_batch(producers, batch, rules) != ProducerFault::none;
 }
 
 ProducerFault PendingVerifications::check(const ProducerState& producers, const record::BatchHeader& batch,
@@ -55,6 +71,7 @@ ProducerFault PendingVerifications::check(const ProducerState& producers, const 
   if (needs_guard(producers, batch, rules) && (entry == nullptr || entry->guard != rules.guard)) {
     return ProducerFault::invalid_txn_state;
   }
+  if (const ProducerFault fault = check_last_batch(producers, batch, rules); fault != ProducerFault::none) return fault;
   if (entry == nullptr || origin != AppendOrigin::client || batch.is_control()) return ProducerFault::none;
   if (batch.base_sequence > entry->lowest_sequence) return ProducerFault::out_of_order_sequence;
   // Under transaction version 2 every transaction has a new epoch, whose sequence numbers start at 0.
@@ -67,7 +84,8 @@ ProducerFault PendingVerifications::check(const ProducerState& producers, const 
 }
 
 void PendingVerifications::note_appended(const record::BatchHeader& batch, const TransactionRules& rules) {
-  if (!batch.is_transactional()) return;
+  // A conditional marker ends a transaction that was open already, so any verification is for a later one.
+  if (!batch.is_transactional() || rules.marker_only_after) return;
   const auto found = entries_.find(batch.producer_id);
   if (found == entries_.end()) return;
   // A marker that bumps the epoch carries the epoch of the next transaction, whose verification may have begun. Any

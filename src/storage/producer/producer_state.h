@@ -131,6 +131,10 @@ struct TransactionRules {
   // fails with invalid_txn_state. This is transaction.partition.verification.enable.
   bool requires_verification = false;
   VerificationGuard guard;
+  // The log must remember the batch before this one. Otherwise this one fails with out_of_order_sequence.
+  bool needs_predecessor = false;
+  // The producer's transaction must be open and end at this offset. Otherwise the marker fails with invalid_txn_state.
+  std::optional<Offset> marker_only_after = std::nullopt;
 };
 
 // A transaction whose marker was appended.

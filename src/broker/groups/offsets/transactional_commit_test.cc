@@ -3,6 +3,7 @@
 
 #include "broker/broker_testing.h"
 #include "broker/groups/coordinator.h"
+#include "broker/transactions/coordinator.h"
 #include "protocol/messages/add_offsets_to_txn.h"
 #include "protocol/messages/delete_topics.h"
 #include "protocol/messages/end_txn.h"
@@ -46,7 +47,7 @@ class TransactionalOffsetsTest : public testing::TestWithParam<std::int16_t> {
         broker.call<EndTxnResponse>(EndTxnRequest{"tx", producer_id, epoch, commits}, adds_implicitly() ? 5 : 3);
     ASSERT_EQ(response->error_code, ErrorCode::NONE);
     if (adds_implicitly()) epoch = response->producer_epoch;
-    broker.step();
+    broker.step_until([this] { return broker->transactions().view_open().empty(); });
   }
 
   TxnOffsetCommitRequest commit_request(std::int64_t offset) {

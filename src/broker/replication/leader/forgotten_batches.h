@@ -1,8 +1,8 @@
 // Recognizes the retry of a batch that the producer state has forgotten.
 //
 // A log remembers the last five batches of each producer, but a producer snapshot holds only the last one. So a
-// restart or a truncation forgets the other four. A leader that overlaps the waits of pipelined requests can have all
-// five in its log without a response. Rejecting their retries would make the producer write them a second time.
+// restart or a truncation forgets the other four. The producer may lack the responses to all five, because they waited
+// together or were lost with the connection. Rejecting their retries would make it write them a second time.
 //
 // Any replica may be the leader that gets those retries, and a Kafka broker does not search. So the waits overlap only
 // if every replica has announced the search in its registration.

@@ -16,6 +16,7 @@ class RemoteChannels {
   // For released programs (compat/).
   explicit RemoteChannels(Broker& broker);
 
+  coordinator::BrokerClient& client() { return client_; }  // only for the control loop
   MarkerChannel& markers() { return markers_; }
   RemoteVerifier& verifier() { return verifier_; }
 
