@@ -120,6 +120,13 @@ def test_the_metadata_names_the_requested_directory(start_broker, disks):
     assert not list(disks[0].glob("t-*"))
 
 
+def test_a_relative_directory_is_described_by_its_absolute_path(start_broker, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    with connect(start_broker("relative").port) as client:
+        [described] = client.call("DescribeLogDirs", 5, topics=None)["results"]
+    assert described["log_dir"] == str(tmp_path.resolve() / "relative")
+
+
 def test_a_static_value_applies_as_far_as_the_feature_level_allows(start_broker, disks):
     with pytest.raises(harness.TestFailure, match="Missing entries : /elsewhere"):
         start_broker(*disks, settings={KEY: "/elsewhere"})

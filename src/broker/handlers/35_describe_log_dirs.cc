@@ -88,7 +88,10 @@ void describe(Broker& broker, const DescribeLogDirsRequest& request, DescribeLog
   for (std::size_t index = 0; index < directories.size(); ++index) {
     const storage::LogDirectory& directory = directories[index];
     auto& result = response.results.emplace_back();
-    result.log_dir = directory.path;
+    // Kafka reports absolute paths. AlterReplicaLogDirs accepts this spelling.
+    const auto absolute =
+        directory.path.starts_with('/') ? directory.path : broker.environment().fs->canonical(directory.path);
+    result.log_dir = absolute ? *absolute : directory.path;
     if (directory.offline) {
       result.error_code = ErrorCode::KAFKA_STORAGE_ERROR;
       continue;

@@ -83,9 +83,11 @@ final class BrokerSettings {
         "remote.log.storage.manager.class.name", plugins + "NoOpRemoteStorageManager")) {
       values.remove(
           "remote.log.metadata.manager.class.name", plugins + "NoOpRemoteLogMetadataManager");
-      values.put(
-          "cordwood.remote.storage",
-          "file://" + Files.createDirectories(Path.of("remote").toAbsolutePath()));
+      if (!"false".equals(values.getProperty("remote.log.storage.system.enable"))) {
+        values.put(
+            "cordwood.remote.storage",
+            "file://" + Files.createDirectories(Path.of("remote").toAbsolutePath()));
+      }
       values.put("rlmm.config.remote.log.metadata.topic.replication.factor", "1");
       values.put("rlmm.config.remote.log.metadata.topic.num.partitions", "1");
     }
