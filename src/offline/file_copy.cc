@@ -51,19 +51,6 @@ Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io:
   return copied;
 }
 
-Result<void> append_range(const io::File& from, FilePosition start, FilePosition end, io::File& to, FilePosition at) {
-  ByteVector window(std::min<std::size_t>(1 * MiB, static_cast<std::size_t>((end - start).value)));
-  while (start < end) {
-    const std::size_t wanted = std::min<std::size_t>(window.size(), static_cast<std::size_t>((end - start).value));
-    const std::size_t count = TRY(from.read_at(start, MutableBytesView(window).first(wanted)));
-    if (count != wanted) return Error{Errc::io, fmt::format("{} was truncated while it was copied", from.path())};
-    TRY(to.write_at(at, BytesView(window).first(count)));
-    start += ByteCount{static_cast<std::int64_t>(count)};
-    at += ByteCount{static_cast<std::int64_t>(count)};
-  }
-  return {};
-}
-
 Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path) {
   if (!TRY(fs.exists(path))) return {};
   const auto entries = TRY(list_own_entries(fs, path));

@@ -33,9 +33,6 @@ inline constexpr ByteCount kWholeFile{INT64_MAX};
 Result<CopiedFile> copy_file(io::FileSystem& fs, const io::Path& from, const io::Path& to, ByteCount size,
                              CopyUse use = CopyUse::backup);
 
-// Writes the bytes [start, end) of `from` into `to`, from position `at` on. Errors: io, no_space.
-Result<void> append_range(const io::File& from, FilePosition start, FilePosition end, io::File& to, FilePosition at);
-
 // Fails with Errc::exists unless `path` is absent or a directory with nothing but the volume's entries (lost+found).
 Result<void> expect_nothing_at(io::FileSystem& fs, const io::Path& path);
 

@@ -280,7 +280,7 @@ bool agree(const std::string& verdict, const std::set<RecoveryAction>& foretold)
   if (changes_the_log || has(RecoveryAction::refused)) return false;
   if (verdict == "rebuilt") return has(RecoveryAction::rebuilt);
   if (verdict == "left" || verdict == "unnoticed") return has(RecoveryAction::passed_over) || has(RecoveryAction::rebuilt);
-  return verdict == "harmless" || verdict == "recovered" || verdict == "stray" || verdict == "believed";
+  return verdict == "harmless" || verdict == "recovered" || verdict == "stray";
 }
 
 // --- the verdict of a cell ---
@@ -316,7 +316,6 @@ std::string verdict_of(Original& original, const Target& target, const Change& c
   const std::vector<Batch> served = served_batches(*log);
   const std::vector<std::int64_t> committed = is_log ? std::vector<std::int64_t>() : committed_batches(*log);
   const bool is_whole = served == original.served;
-  if (!is_whole && target.file.ends_with("log-start-offset-checkpoint")) return "believed";
   if (!is_log) {
     EXPECT_EQ(served, original.served);
     EXPECT_EQ(committed, original.committed);

@@ -28,16 +28,21 @@ std::unique_ptr<World> world_over(std::unique_ptr<io::MemFileSystem> fs) {
 // What is there is what was appended, without a hole: but for one where an unflushed segment ends and the next begins.
 // Of two segments that no flush has reached, the disk may have kept the later one. Kafka cannot tell such a hole from
 // one that compaction made, and keeps what is behind it; nor can we.
+// A broker also keeps the batches after a torn one. It then reports the gap, and may end it with an empty batch.
 void expect_appended(const PartitionLog& log, const Promise& promise) {
   std::vector<Offset> bases;
   for (const SegmentInfo& segment : log.segments()) bases.push_back(segment.base_offset);
+  const bool is_repaired = log.recovery().unflushed_gap &&
+                           std::ranges::count(log.recovery().verdicts, RecoveryFinding::hole, &RecoveryVerdict::finding) > 0;
   std::size_t expected = 0;
   for (const record::BatchHeader& header : read_all(log, log.log_start_offset())) {
     while (expected < promise.appended.size() && promise.appended[expected].base_offset < header.base_offset) {
       ASSERT_GE(promise.appended[expected].base_offset, promise.durable_end) << "flushed, and gone";
-      ASSERT_NE(std::ranges::find(bases, header.base_offset), bases.end()) << "a hole inside a segment";
+      const bool is_reported = is_repaired && log.recovery().unflushed_gap <= promise.appended[expected].base_offset;
+      ASSERT_TRUE(is_reported || std::ranges::count(bases, header.base_offset) > 0) << "a hole inside a segment";
       ++expected;
     }
+    if (is_repaired && header.record_count == 0 && header.base_offset >= promise.durable_end) continue;
     ASSERT_LT(expected, promise.appended.size());
     ASSERT_EQ(header, promise.appended[expected]);
     ++expected;

@@ -189,8 +189,11 @@ def records_come_back_from_a_cut():
     lay("flip-closed-before")
     lay("fresh-kraft", "broker")
     behind = [line for line in run("find data --from-offset 48").splitlines() if line.startswith("g-flip")]
-    run("roll data")
+    # Only an internal topic is cut at such a batch.
     cut = "data/g-flip-closed-0/damaged/cut-000001"
+    pathlib.Path("data/g-flip-closed-0").rename("data/__consumer_offsets-0")
+    run("roll data")
+    pathlib.Path("data/__consumer_offsets-0").rename("data/g-flip-closed-0")
     check_equal(run(f"find {cut}").splitlines()[:48], behind, "what lay behind the damage")
     check("--format segment" in run(f"import broker {cut}", 1), "the remedy")
     run(f"find {cut} --format segment --to saved")

@@ -11,7 +11,7 @@
 #include "base/log.h"
 #include "base/random.h"
 #include "io/memory_file_system.h"
-#include "offline/check/partition_repair.h"
+#include "storage/check/partition_repair.h"
 #include "storage/cleaner/cleaning_pass.h"
 
 using namespace cordwood;
@@ -76,12 +76,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const storage::PartitionCheck check = storage::check_partition(fs, kDirectory, context).value();
     for (const storage::CheckFinding& finding : check.findings) CHECK(!storage::describe(finding).empty());
   }
-  const offline::PartitionRepair plan = offline::plan_repair(fs, kDirectory, {"t", PartitionId{0}}, {}).value();
+  const storage::PartitionRepair plan = storage::plan_repair(fs, kDirectory, {"t", PartitionId{0}}, {}).value();
   if (!plan.is_needed()) return 0;
-  offline::RepairSettings settings;
+  storage::RepairSettings settings;
   settings.environment = {.fs = &fs, .clock = &clock, .random = &random, .logger = &logger};
   settings.quarantine = "/data.quarantine/000001/t-0";
-  const offline::Repaired repaired = offline::carry_out(plan, settings).value();
+  const storage::Repaired repaired = storage::carry_out(plan, settings).value();
   std::int64_t batches = 0;
   for (const storage::SalvagedSegment& segment : plan.salvage.segments) {
     for (const storage::SalvagedRun& run : segment.runs) batches += run.batches;

@@ -4,14 +4,13 @@ src/offline/check/repair_matrix_test.cc covers every position of a fault. These 
 """
 
 import json
-import re
-import shutil
 import subprocess
 
 import harness
 import pytest
 import wire
 
+KAFKA_STORAGE_ERROR = 56
 KEEP_RECORDS = {"log.retention.ms": "-1"}
 
 
@@ -199,18 +198,13 @@ def test_a_lost_abort_stays_hidden_although_the_index_files_were_deleted(cordwoo
     assert cordwood("find", data, "--committed").stdout == committed
 
 
-def test_the_evidence_of_an_abort_outlives_a_start_without_its_segment(cordwood, golden, start_broker):
+def test_a_start_writes_the_abort_marker_of_a_missing_segment_from_its_index(cordwood, golden, start_broker):
     data = golden("transactions")
     segment(data, "g-txn", 61).unlink()  # It held the ABORT marker of offsets 28 to 60.
     start_broker("target").stop()
     imported = cordwood("import", "target", data / "g-txn-0", check=False)
     assert imported.returncode == 1 and "would expose aborted records" in imported.stderr
 
-    broker = start_broker(data, settings=KEEP_RECORDS)
-    assert broker.stop() == 0
-    kept, name = re.search(r"copy (\S+) back to (\S+) and run `cordwood repair`", broker.output()).groups()
-    shutil.copy(data / "g-txn-0" / kept, data / "g-txn-0" / name)
-    cordwood("repair", data, check=False)
     offsets = committed_offsets(start_broker, data, "g-txn")
     assert offsets and not set(offsets) & set(range(28, 61))
 
@@ -220,15 +214,18 @@ def remove_segment(data, topic, base):
         path.unlink()
 
 
-@pytest.mark.parametrize("deleted", ["the whole segment", "the log file, and then a start"])
+@pytest.mark.parametrize("deleted", ["the whole segment", "the whole segment, and then a start"])
 def test_an_abort_stays_hidden_when_its_segment_is_deleted(cordwood, golden, start_broker, deleted):
     data = golden("transactions")
     before = committed_offsets(start_broker, data, "g-txn")
-    if deleted == "the whole segment":
-        remove_segment(data, "g-txn", 61)
-    else:
-        segment(data, "g-txn", 61).unlink()
-        start_broker(data, settings=KEEP_RECORDS).stop()
+    remove_segment(data, "g-txn", 61)
+    if deleted != "the whole segment":
+        broker = start_broker(data, settings=KEEP_RECORDS)
+        with wire.Connection(broker.port) as connection:
+            assert wire.list_offset(connection, "g-txn", 0, -1)[0] == KAFKA_STORAGE_ERROR
+            wire.create_topic(connection, "other", 1)
+        assert broker.stop() == 0
+        assert "g-txn-0 is offline, and no record is deleted: offsets 61 to 78 are lost" in broker.output()
     for place in (data, data / "g-txn-0"):
         verified = cordwood("verify", place, check=False)
         assert verified.returncode == 1 and "offsets 61 to 78 (a transaction of producer 3" in verified.stdout

@@ -7,6 +7,7 @@
 #include "protocol/messages/write_txn_markers.h"
 #include "record/builder.h"
 #include "storage/health/replica_health.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::offline {
 extern const cli::Command roll_command;
@@ -61,6 +62,8 @@ TEST_F(CombinedFaultsTest, AReplicaWaitsIfItsPeersHaveDifferentBatchesForAHoleOf
     for (const int node : {3, 2}) cluster_.stop(node);
   }
   remove_segment(3, 25);
+  // Otherwise broker 3 could lead, and its epoch file would settle the question.
+  disk(3).remove_file("/data/.kafka_cleanshutdown").value();
   disk(2).remove_file(file(20)).value();
   disk(2).remove_file("/data/orders-0/leader-epoch-checkpoint").value();
   for (const int node : {1, 2, 3}) disk(node).remove_file("/data/replication-offset-checkpoint").value();
@@ -76,7 +79,7 @@ TEST_F(CombinedFaultsTest, AReplicaWaitsIfItsPeersHaveDifferentBatchesForAHoleOf
   EXPECT_EQ(io::read_file(disk(2), file(25)).value(), last_copy);
 
   // The operator gives up offsets 25 and 26.
-  for (const int node : {2, 3}) accept_loss(node);
+  accept_loss(2);
   written_.resize(25);
   expect_healed();
 }
@@ -131,6 +134,8 @@ TEST_F(CombinedFaultsTest, AnAbortedRecordStaysHiddenWhenTheSegmentOfItsMarkerWa
   stop_all();
   disk(1).remove_file(file(20, ".txnindex")).value();
   open(1, file(20))->truncate({0}).value();
+  // The start would notice the loss by the manifest.
+  storage::remove_log_manifest(disk(1), "/data/orders-0").value();
   start_all();
   ASSERT_EQ(cluster_.leader(orders_), 1);
   EXPECT_EQ(read_all(Offset{0}, Isolation::read_committed), written_);

@@ -6,10 +6,12 @@
 #include <iterator>
 
 #include "broker/broker.h"
+#include "broker/configs/log/unclean_elections.h"
 #include "broker/metadata/controller_channel.h"
 #include "broker/metadata/features.h"
 #include "broker/replication/repair/repair_rules.h"
 #include "protocol/messages/assign_replicas_to_dirs.h"
+#include "protocol/messages/elect_leaders.h"
 
 namespace cordwood::broker {
 namespace {
@@ -30,15 +32,26 @@ bool means_replica_is_gone(ErrorCode error) {
 }
 
 // The election inside an assignment judges by the directories from before it, so the assignment that takes back the
-// report of a loss leaves the partition without a leader.
+// report of a loss, or replaces a directory that is gone, leaves the partition without a leader.
 bool needs_second_assignment(const metadata::Image& image, const metadata::PartitionState& old,
                              const metadata::PartitionState& state, NodeId node) {
   if (state.leader || is_recorded_as_lost(state, node) || !counts_as_complete(state, node)) return false;
   if (is_recorded_as_lost(old, node)) return true;
   // One image can contain both the report and its withdrawal. A fenced broker is elected when it is unfenced.
   const auto registration = image.brokers.find(node);
-  return state.partition_epoch - old.partition_epoch > 1 && registration != image.brokers.end() &&
-         !registration->second.fenced && !registration->second.in_controlled_shutdown;
+  const bool is_only_replica_moved = state.replicas.size() == 1 && state.directories != old.directories;
+  return (state.partition_epoch - old.partition_epoch > 1 || is_only_replica_moved) &&
+         registration != image.brokers.end() && !registration->second.fenced &&
+         !registration->second.in_controlled_shutdown;
+}
+
+// That election is never an unclean one either. If this request fails, the controller's own periodic check elects a
+// replica that was repaired, after unclean.leader.election.interval.ms.
+void request_unclean_election(Broker& broker, const std::string& topic, PartitionId partition) {
+  protocol::ElectLeadersRequest request{.election_type = 1, .topic_partitions = {{{topic, {partition.value}}}}};
+  metadata::call_controller<protocol::ElectLeadersResponse>(
+      broker.controller_channel(), metadata::ControllerLane::directories, std::move(request),
+      broker.config().request_timeout_ms, [](const Result<protocol::Reply<protocol::ElectLeadersResponse>>&) {});
 }
 
 // `assignments` is ordered by topic, so each topic appears once in each directory.
@@ -129,7 +142,13 @@ void DirectoryAssigner::when_idle(std::function<void()> done) {
 void DirectoryAssigner::compare_changed(const metadata::TopicState& topic, PartitionId id,
                                         const metadata::PartitionState* old) {
   const metadata::PartitionState& state = topic.partitions.at(id);
-  const bool needs_second = old != nullptr && needs_second_assignment(*image_, *old, state, broker_.config().node_id);
+  const NodeId us = broker_.config().node_id;
+  const bool needs_second = old != nullptr && needs_second_assignment(*image_, *old, state, us);
+  const bool has_returned = old != nullptr && is_recorded_as_lost(*old, us) && !is_recorded_as_lost(state, us);
+  if (has_returned && !state.leader && !needs_second &&
+      configs::allows_unclean_elections(broker_.config(), *image_, topic.name)) {
+    request_unclean_election(broker_, topic.name, id);
+  }
   if (!needs_second && old != nullptr && old->replicas == state.replicas && old->directories == state.directories) {
     return;
   }

@@ -24,7 +24,6 @@
 #include "datadir/unserved_partitions.h"
 #include "datadir/volume_entries.h"
 #include "offline/check/checkpoint_salvage.h"
-#include "offline/check/partition_repair.h"
 #include "offline/check/repair_report.h"
 #include "offline/file_copy.h"
 #include "offline/file_modes.h"
@@ -35,8 +34,10 @@
 #include "offline/remote/tiered_copies.h"
 #include "offline/replica/membership.h"
 #include "offline/replica/replica_faults.h"
+#include "storage/check/partition_repair.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -292,6 +293,7 @@ class Repair {
       }
       TRY(look_at_meta_properties(place.log_dir));
       for (const char* name : kCheckpoints) checkpoints[name] = TRY(salvage_checkpoint(fs_, io::join(place.log_dir, name)));
+      storage::correct_log_starts(fs_, place.log_dir, checkpoints[storage::kLogStartCheckpoint].offsets);
     }
     // The metadata log may be in another directory of the member.
     if (place.membership.is_member() && place.membership.image) data.image = place.membership.image;
@@ -396,7 +398,7 @@ class Repair {
 
   // Returns whether the partition is left to the broker. Only the files that can be rebuilt from intact records are
   // not.
-  Result<bool> leave_to_broker(const PartitionRepair& plan, const storage::ReplicaHealth& faults,
+  Result<bool> leave_to_broker(const storage::PartitionRepair& plan, const storage::ReplicaHealth& faults,
                                storage::ReplicaHealth health) {
     health.add(faults);
     if (health.is_intact() && !plan.salvage.changes_logs() && !plan.loses_something()) return false;
@@ -422,12 +424,15 @@ class Repair {
   }
 
   // The broker must not take the gaps of an only replica for new faults. Any other asks the other replicas for them.
-  Result<void> record_accepted_loss(const Place& place, const PartitionRepair& plan, storage::ReplicaHealth health) {
+  Result<void> record_accepted_loss(const Place& place, const storage::PartitionRepair& plan, storage::ReplicaHealth health) {
     const Offset log_end = log_ends_.at(plan.partition);
     const auto add_json = [&](JsonLine& line) { line.text("action", "accept").number("sparse_below", log_end.value); };
     if (place.membership.has_other_replicas(plan.partition)) {
       report_.add(plan.directory, "the loss is accepted. The broker still copies any of these records that another replica has", add_json);
       health = with_accepted_loss(std::move(health), plan.salvage);
+      if (!health.suspect_offsets.empty() && *health.suspect_offsets.begin() < plan.check.log_start) {
+        health.add({.given_up = {{*health.suspect_offsets.begin(), plan.check.log_start}}});
+      }
     } else {
       report_.add(plan.directory, fmt::format("{}: gaps below offset {} are accepted", storage::kReplicaHealthFile, log_end), add_json);
       health = {.sparse_below = log_end};
@@ -448,6 +453,7 @@ class Repair {
     }
     const auto clean_shutdown = storage::read_clean_shutdown(fs_, place.log_dir);
     context.last_stop_is_known = clean_shutdown && clean_shutdown->has_value();
+    if (!context.last_stop_is_known) context.unflushed_from = Offset{0};
     // Both offsets were reached once. The lines of a corrupt checkpoint prove nothing.
     for (const char* name : {storage::kRecoveryPointCheckpoint, storage::kReplicationCheckpoint}) {
       const auto checkpoint = checkpoints.find(name);
@@ -455,6 +461,7 @@ class Repair {
       const auto reached = checkpoint->second.offsets.find(partition);
       if (reached == checkpoint->second.offsets.end()) continue;
       context.recovery_point = std::max(context.recovery_point, reached->second);
+      if (checkpoint->first == storage::kRecoveryPointCheckpoint && context.unflushed_from) context.unflushed_from = reached->second;
     }
     context.gapless_from = gapless_from(data, partition);
     storage::ReplicaHealth health;
@@ -463,7 +470,7 @@ class Repair {
     const io::Path original = io::join(place.original, io::file_name(directory));
     const OfflineTier* tier = tier_of(tiers_, original);
     context.is_tiered = tier != nullptr;
-    PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
+    storage::PartitionRepair plan = TRY(plan_with_progress(directory, partition, context, progress));
     ++totals_.checked_partitions;
     if (tier != nullptr && plan.is_needed()) {
       progress.clear();
@@ -547,7 +554,7 @@ class Repair {
 
   // A plan wants a log that is closed cleanly. What a killed broker has not finished is for the next start, and no
   // damage.
-  Result<bool> was_only_killed(const Place& place, const PartitionRepair& plan) {
+  Result<bool> was_only_killed(const Place& place, const storage::PartitionRepair& plan) {
     const auto is_of_batches = [](const storage::CheckFinding& finding) {
       return finding.file.ends_with(storage::kLogSuffix);
     };
@@ -559,22 +566,22 @@ class Repair {
   }
 
   // The check of a large partition takes minutes.
-  Result<PartitionRepair> plan_with_progress(const io::Path& directory, const TopicPartition& partition,
+  Result<storage::PartitionRepair> plan_with_progress(const io::Path& directory, const TopicPartition& partition,
                                              storage::CheckContext context, Progress& progress) {
     std::atomic<std::int64_t> bytes_done = 0;
     context.bytes_done = &bytes_done;
     context.interrupted = &session_.interrupted;
-    std::optional<Result<PartitionRepair>> plan;
+    std::optional<Result<storage::PartitionRepair>> plan;
     const auto show_progress = [&] { progress.advance(ByteCount{bytes_done.exchange(0)}); };
     OrderedJobs jobs;
-    jobs.run = [&](std::size_t) { plan.emplace(plan_repair(fs_, directory, partition, context)); };
+    jobs.run = [&](std::size_t) { plan.emplace(storage::plan_repair(fs_, directory, partition, context)); };
     jobs.while_waiting = show_progress;
     parallel_for_in_order(1, 1, jobs);
     show_progress();
     return *std::move(plan);
   }
 
-  void lower(CheckpointState& state, const char* name, const PartitionRepair& plan) {
+  void lower(CheckpointState& state, const char* name, const storage::PartitionRepair& plan) {
     const auto at = state.offsets.find(plan.partition);
     if (at == state.offsets.end() || at->second <= plan.salvage.log_end) return;
     at->second = plan.salvage.log_end;
@@ -585,11 +592,11 @@ class Repair {
          });
   }
 
-  Result<void> carry_out_plan(const Place& place, const PartitionRepair& plan, const DataDirectory& data,
+  Result<void> carry_out_plan(const Place& place, const storage::PartitionRepair& plan, const DataDirectory& data,
                               const std::map<std::string, CheckpointState>& checkpoints) {
     const io::Path& directory = plan.directory;
     MemoryLogger logger;
-    RepairSettings settings;
+    storage::RepairSettings settings;
     SessionClock clock(session_.clock);
     settings.environment = {.fs = &fs_, .clock = &clock, .random = &session_.random, .logger = &logger};
     settings.config = data.config_of(plan.partition.topic);
@@ -606,8 +613,12 @@ class Repair {
     }
     const auto topic = data.image->topic(plan.partition.topic);
     if (topic != nullptr) settings.topic_id = topic->id;
-    settings.quarantine = TRY(quarantine(place, std::string(io::file_name(directory))));
-    const Repaired repaired = TRY(carry_out(plan, settings));
+    if (const std::optional<io::Path> kept = TRY(quarantine(place, std::string(io::file_name(directory))))) {
+      settings.quarantine = [&, kept](std::string_view subfolder, const std::vector<std::string>& names) {
+        return copy_originals(directory, subfolder.empty() ? *kept : io::join(*kept, subfolder), names);
+      };
+    }
+    const storage::Repaired repaired = TRY(storage::carry_out(plan, settings));
     log_ends_[plan.partition] = repaired.log_end;
     for (const storage::CheckFinding& finding : repaired.check.findings) {
       if (finding.weight != storage::CheckFinding::Weight::damage) continue;
@@ -618,6 +629,17 @@ class Repair {
   }
 
   // --- quarantine ---
+
+  Result<void> copy_originals(const io::Path& from, const io::Path& to, const std::vector<std::string>& names) {
+    TRY(create_directory_like(fs_, from, to));
+    for (const std::string& name : names) {
+      TRY(copy_file(fs_, io::join(from, name), io::join(to, name), kWholeFile));
+      const io::FileStatus status = TRY(fs_.status(io::join(from, name)));
+      TRY(fs_.set_modified(io::join(to, name), status.modified));
+    }
+    TRY(fs_.sync_directory(to));
+    return fs_.sync_directory(io::Path(io::parent_of(to)));
+  }
 
   // A directory for originals, absent when a copy is mended. Not in the log directory: Kafka refuses to start over a
   // directory whose name is no partition's.

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "offline/check/partition_repair.h"
+#include "storage/check/partition_repair.h"
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
 #include "storage/segment/segment_file_name.h"
@@ -225,10 +225,10 @@ void expect_repair(const GeneratedLog& original, const Shape& shape, const std::
   }
   SCOPED_TRACE(trace);
 
-  const PartitionRepair plan =
-      plan_repair(*world.fs, kDirectory, {"t", PartitionId{0}}, {.recovery_point = original.log_end}).value();
+  const storage::PartitionRepair plan =
+      storage::plan_repair(*world.fs, kDirectory, {"t", PartitionId{0}}, {.recovery_point = original.log_end}).value();
   ASSERT_TRUE(plan.is_needed());
-  const Repaired repaired = carry_out(plan, {.environment = world.environment()}).value();
+  const storage::Repaired repaired = storage::carry_out(plan, {.environment = world.environment()}).value();
   for (const CheckFinding& finding : repaired.check.findings) ADD_FAILURE() << describe(finding);
 
   Offsets reported;
@@ -328,9 +328,10 @@ TEST(RepairMatrix, EverySegmentCanBeDeletedWithAllItsFiles) {
       }
       CheckContext context{.recovery_point = original.log_end};
       if (!shape.has_gaps) context.gapless_from = Offset{0};
-      const PartitionRepair plan = plan_repair(*world.fs, kDirectory, {"t", PartitionId{0}}, context).value();
+      const storage::PartitionRepair plan =
+          storage::plan_repair(*world.fs, kDirectory, {"t", PartitionId{0}}, context).value();
       if (plan.is_needed()) {
-        const Repaired repaired = carry_out(plan, {.environment = world.environment()}).value();
+        const storage::Repaired repaired = storage::carry_out(plan, {.environment = world.environment()}).value();
         for (const CheckFinding& finding : repaired.check.findings) ADD_FAILURE() << describe(finding);
       }
       for (const SalvagedSegment& segment : plan.salvage.segments) {

@@ -72,7 +72,7 @@ void RepairReport::print_summary(const RepairTotals& totals) {
   if (totals.is_dry_run) session_.err.print("cordwood repair: nothing was changed (--dry-run)\n");
 }
 
-void RepairReport::add_findings(const PartitionRepair& plan) {
+void RepairReport::add_findings(const storage::PartitionRepair& plan) {
   const io::Path& directory = plan.directory;
   for (const storage::CheckFinding& finding : plan.check.findings) {
     if (finding.weight != storage::CheckFinding::Weight::damage) continue;
@@ -85,7 +85,7 @@ void RepairReport::add_findings(const PartitionRepair& plan) {
   }
 }
 
-void RepairReport::add_plan(const PartitionRepair& plan) {
+void RepairReport::add_plan(const storage::PartitionRepair& plan) {
   const io::Path& directory = plan.directory;
   if (!plan.half_done.empty()) {
     add(directory,
@@ -132,7 +132,7 @@ void RepairReport::add_plan(const PartitionRepair& plan) {
   }
 }
 
-void RepairReport::add_segment(const PartitionRepair& plan, const storage::SalvagedSegment& segment) {
+void RepairReport::add_segment(const storage::PartitionRepair& plan, const storage::SalvagedSegment& segment) {
   const std::string file = storage::segment_file_name(segment.base, storage::kLogSuffix);
   std::string text = fmt::format("{}: rewritten with {} bytes", file, segment.size());
   std::string runs = "[";
@@ -190,7 +190,7 @@ void RepairReport::add_filler(const io::Path& directory, const std::string& file
   });
 }
 
-void RepairReport::add_result(const io::Path& directory, const Repaired& repaired) {
+void RepairReport::add_result(const io::Path& directory, const storage::Repaired& repaired) {
   add(directory,
       fmt::format("repaired: log start {}, log end {}, {} in {}, {}", repaired.log_start, repaired.log_end,
                   counted(repaired.check.records, "record"), counted(repaired.check.batches, "batch", "batches"),

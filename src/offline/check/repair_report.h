@@ -8,7 +8,7 @@
 
 #include "command/session.h"
 #include "datadir/rendering.h"
-#include "offline/check/partition_repair.h"
+#include "storage/check/partition_repair.h"
 
 namespace cordwood::offline {
 
@@ -34,10 +34,10 @@ class RepairReport {
   // Adds an entry about `directory`. `fields` writes the action and its details into the JSON form.
   void add(const io::Path& directory, std::string_view text, const std::function<void(JsonLine&)>& fields);
   // Adds an entry for each corruption that the check found.
-  void add_findings(const PartitionRepair& plan);
+  void add_findings(const storage::PartitionRepair& plan);
   // Adds the bytes and offsets that are kept or lost, and the files that change.
-  void add_plan(const PartitionRepair& plan);
-  void add_result(const io::Path& directory, const Repaired& repaired);
+  void add_plan(const storage::PartitionRepair& plan);
+  void add_result(const io::Path& directory, const storage::Repaired& repaired);
   // Prints an error on stderr. It is not an entry.
   void fail(const io::Path& place, const Error& error);
   // Prints nothing in the JSON format.
@@ -48,7 +48,7 @@ class RepairReport {
   const std::string& json_lines() const { return json_lines_; }
 
  private:
-  void add_segment(const PartitionRepair& plan, const storage::SalvagedSegment& segment);
+  void add_segment(const storage::PartitionRepair& plan, const storage::SalvagedSegment& segment);
   void add_filler(const io::Path& directory, const std::string& file, Offset offset, const storage::AddedBatch& batch);
 
   cli::Session& session_;

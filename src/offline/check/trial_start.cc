@@ -86,6 +86,7 @@ void TrialStart::start(cli::Session& session, broker::Config config) {
   broker::Broker::StartOptions options;
   options.max_open_segments = kMaxTrialOpenSegments;
   options.serves_clients = false;
+  options.resolves_transactions = false;
   options.stop_requested = [&session] { return session.interrupted.load(); };
   options.progress = [this](const storage::LoadProgress&) { lines_until_loaded_ = logger_.lines().size(); };
   const storage::LogEnvironment environment{&overlay_, &clock_, &session.random, &logger_};

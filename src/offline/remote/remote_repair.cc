@@ -16,6 +16,7 @@
 #include "offline/file_modes.h"
 #include "offline/remote/store_option.h"
 #include "storage/index/txn_index_audit.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/batch_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -60,7 +61,7 @@ std::vector<Replacement> plan_replacements(const storage::PartitionCheck& check,
 
 class RemoteRepairer {
  public:
-  RemoteRepairer(const RemoteRepairJob& job, const PartitionRepair& plan, io::FileSystem& fs)
+  RemoteRepairer(const RemoteRepairJob& job, const storage::PartitionRepair& plan, io::FileSystem& fs)
       : job_(job), store_(*job.tier.store()), plan_(plan), fs_(fs) {}
 
   bool has_changed() const { return has_changed_; }
@@ -70,6 +71,7 @@ class RemoteRepairer {
     Result<void> done = download(replacement, files);
     // The file that replaces a segment comes last, so that a crash cannot leave its later batches in no file.
     for (const Download& file : std::views::reverse(files)) {
+      if (done && file.size > ByteCount{0}) done = storage::unlist_segments(fs_, plan_.directory, file.from, file.end);
       if (done && file.size > ByteCount{0}) done = install(file.name, describe_offsets(file.from, file.end));
       (void)fs_.remove_file(temporary(file.name));
     }
@@ -136,7 +138,7 @@ class RemoteRepairer {
         rest = std::min(rest, batch ? batch->position : run.start);
       }
     }
-    TRY(append_range(*original, rest, file_end, to, at));
+    TRY(storage::append_range(*original, rest, file_end, to, at));
     return file_end - rest;
   }
 
@@ -164,14 +166,14 @@ class RemoteRepairer {
 
   const RemoteRepairJob& job_;
   const ReadOnlyStore& store_;
-  const PartitionRepair& plan_;
+  const storage::PartitionRepair& plan_;
   io::FileSystem& fs_;
   bool has_changed_ = false;
 };
 
 }  // namespace
 
-Result<bool> repair_from_remote(const RemoteRepairJob& job, PartitionRepair& plan) {
+Result<bool> repair_from_remote(const RemoteRepairJob& job, storage::PartitionRepair& plan) {
   if (!plan.is_needed()) return false;
   const auto warn = [&](const std::string& text) {
     job.session.err.print("cordwood repair: {}: {}\n", plan.directory, text);
@@ -202,7 +204,7 @@ Result<bool> repair_from_remote(const RemoteRepairJob& job, PartitionRepair& pla
   const Offset local_start = is_refilled ? replacements.front().base_offset : job.log.local_start;
   TRY(tolerate(repairer.restore_first_snapshot(**catalog, local_start)));
   if (!repairer.has_changed()) return false;
-  plan = TRY(plan_repair(fs, plan.directory, plan.partition, job.context));
+  plan = TRY(storage::plan_repair(fs, plan.directory, plan.partition, job.context));
   return true;
 }
 

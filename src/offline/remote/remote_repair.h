@@ -10,9 +10,9 @@
 
 #include "base/result.h"
 #include "command/session.h"
-#include "offline/check/partition_repair.h"
 #include "offline/check/repair_report.h"
 #include "offline/remote/offline_tier.h"
+#include "storage/check/partition_repair.h"
 
 namespace cordwood::offline {
 
@@ -30,6 +30,6 @@ struct RemoteRepairJob {
 // Returns whether a file was replaced or added. `plan` is then the plan for what is left to do. Without a store, it
 // only warns that a remote copy exists. Errors: those of the store and the file system; the log is then unchanged, or
 // some of its files are replaced.
-Result<bool> repair_from_remote(const RemoteRepairJob& job, PartitionRepair& plan);
+Result<bool> repair_from_remote(const RemoteRepairJob& job, storage::PartitionRepair& plan);
 
 }  // namespace cordwood::offline

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "storage/checkpoint_file.h"
-#include "storage/health/clean_segments.h"
+#include "storage/health/lost_files.h"
 #include "storage/segment/batch_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -40,12 +40,11 @@ class FaultSearch {
         reached_(std::max(check.known_end, checkpoints.end_offset(partition).value_or(Offset{0}))),
         needed_from_(std::max(log_start_, sparse_below)) {}
 
-  storage::ReplicaHealth run(std::optional<Offset> first_epoch_start) {
+  storage::ReplicaHealth run() {
     for (const storage::CheckFinding& finding : check_.findings) {
       if (concerns_records(finding) || is_unconfirmed_overflow(finding)) add_finding(finding);
     }
     add_shortened_segments();
-    add_missing_head(first_epoch_start);
     if (reached_ > std::max(check_.log_end, log_start_)) {
       add_short(fmt::format("the log had reached offset {}, but it ends at {}", reached_, check_.log_end));
     }
@@ -101,17 +100,6 @@ class FaultSearch {
     }
   }
 
-  // Retention moves the first leader epoch along with the log start. After a crash, the checkpointed log start may lag.
-  void add_missing_head(std::optional<Offset> first_epoch_start) {
-    if (check_.checked.empty()) return;
-    if (!first_epoch_start && !(is_clean_ && log_start_ > Offset{0})) return;
-    const Offset expected = std::max(first_epoch_start.value_or(log_start_), needed_from_);
-    const Offset first_base = check_.checked.front().base;
-    if (expected >= first_base) return;
-    add_suspect(expected, fmt::format("the log should start at offset {}, but its first segment starts at {}", expected,
-                                      first_base));
-  }
-
   const storage::PartitionCheck& check_;
   const bool is_clean_;
   const Offset log_start_;
@@ -139,8 +127,13 @@ storage::ReplicaHealth find_replica_faults(io::FileSystem& fs, const io::Path& d
   if (epochs && !epochs->empty()) first_epoch_start = epochs->front().start_offset;
   // A tiered log needs no local copy of the records before its first segment.
   const Offset needed_from = check.is_tiered ? std::max(known.sparse_below, check.log_start) : known.sparse_below;
-  storage::ReplicaHealth faults = FaultSearch(partition, check, checkpoints, needed_from).run(first_epoch_start);
-  faults.add(storage::find_lost_clean_segments(fs, directory, known.clean_segments, checkpoints.cleaned_to(partition)));
+  storage::ReplicaHealth faults = FaultSearch(partition, check, checkpoints, needed_from).run();
+  if (const auto entries = fs.list(directory); entries && !check.is_tiered) {
+    const storage::KnownStart start{entry_or_zero(checkpoints.log_starts, partition), first_epoch_start,
+                                    known.sparse_below};
+    faults.add(storage::as_faults(storage::find_lost_files(fs, directory, *entries, start)));
+  }
+  if (!faults.is_intact()) faults.add({.flushed_end = entry_or_zero(checkpoints.recovery_points, partition)});
   faults.add(find_doubtful_epochs(fs, directory, check, known, leader_epoch));
   return faults;
 }
@@ -150,10 +143,8 @@ storage::ReplicaHealth find_doubtful_epochs(io::FileSystem& fs, const io::Path& 
                                             std::optional<LeaderEpoch> leader_epoch) {
   storage::ReplicaHealth faults;
   for (const storage::CheckFinding& finding : check.findings) {
-    if (finding.file != storage::kLeaderEpochCheckpoint || finding.finding != storage::RecoveryFinding::wrong_entries ||
-        !finding.why.contains("no such entry")) {
+    if (finding.file != storage::kLeaderEpochCheckpoint || finding.finding != storage::RecoveryFinding::wrong_entries)
       continue;
-    }
     for (const storage::CheckedSegment& segment : check.checked) {
       faults.add({.suspect_offsets = {segment.base}, .cause = storage::describe(finding, storage::Describe::finding)});
     }
@@ -212,8 +203,7 @@ storage::ReplicaHealth with_accepted_loss(storage::ReplicaHealth health, const s
     }
   }
   health.add({.is_short = true, .given_up = std::move(lost)});
-  health.committed_end = Offset{0};
-  health.clean_segments = {};
+  health.committed_end = health.flushed_end = Offset{0};
   health.cause = "a loss was accepted with `cordwood repair`";
   return health;
 }

@@ -198,6 +198,8 @@ class FaultyReplica : public MemberTools, public testing::WithParamInterface<Fau
 
 TEST_P(FaultyReplica, IsMarkedAndOtherwiseLeftAlone) {
   storage::ReplicaHealth expected = inject();
+  expected.flushed_end =
+      storage::read_offset_checkpoint(fs_, "/data/recovery-point-offset-checkpoint")->at({"g-size", PartitionId{0}});
   put_file(fs_, io::join(kLog, "repair.1/00000000000000000022.log"), "the broker's");
   const auto before = files_without_marks();
   const CommandRun verified = run(verify_command, {"/data"});

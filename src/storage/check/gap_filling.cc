@@ -1,6 +1,7 @@
 #include "storage/check/gap_filling.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
 #include <map>
 #include <set>
@@ -10,6 +11,7 @@
 #include "record/control_record.h"
 #include "storage/check/segment_gaps.h"
 #include "storage/check/segment_layout.h"
+#include "storage/check/spanning_transactions.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/index/txn_index_audit.h"
@@ -28,9 +30,17 @@ class GapFiller {
     if (check_.checked.empty()) return std::move(log_);
     TRY(read_small_files());
     find_lost_segments();
+    TRY(find_unflushed_losses());
     Audited audited = TRY(audit());
     if (!audited.lost_markers.empty()) {
       add_markers(std::move(audited.lost_markers));
+      audited = TRY(audit());
+    }
+    // A later COMMIT must not close a transaction whose own ABORT may have been lost.
+    std::vector<LostMarker> unknown = spanning_.finish();
+    std::erase_if(unknown, [this](const LostMarker& marker) { return !has_doubtful_index(marker); });
+    if (!unknown.empty()) {
+      add_markers(std::move(unknown));
       audited = TRY(audit());
     }
     for (const Offset start : audited.open_transaction_starts) {
@@ -100,6 +110,7 @@ class GapFiller {
 
   // Replaces log_.aborted with the entries that the runs call for.
   Result<Audited> audit() {
+    spanning_ = SpanningTransactions(log_.losses.lost, check_.served_from);
     const std::vector<SalvagedSegment> segments = lay_out_segments(check_, log_.runs);
     TxnIndexAudit audit(segments.front().base, check_.served_from, segments.front().base);
     if (check_.is_tiered) audit.keep_remote_records(check_.served_from);
@@ -109,6 +120,7 @@ class GapFiller {
       for (; snapshot != snapshots_.end() && *snapshot <= offset; ++snapshot) {
         const auto producers = TRY(read_sound_snapshot(fs_, directory_, *snapshot));
         if (producers) audit.see_snapshot(*snapshot, *producers);
+        if (producers) spanning_.see_snapshot(*snapshot, *producers);
       }
       return {};
     };
@@ -142,6 +154,7 @@ class GapFiller {
   Result<void> feed(TxnIndexAudit& audit, const SalvagedRun& run) {
     if (run.added) {
       audit.see(record::BatchView(run.added->bytes).header(), run.added->bytes);
+      spanning_.see(record::BatchView(run.added->bytes).header(), {});
       return {};
     }
     const io::Path path = io::join(directory_, segment_file_name(run.file, kLogSuffix));
@@ -160,8 +173,34 @@ class GapFiller {
         bytes.resize(TRY(file->read_at(batch->position, bytes)));
       }
       audit.see(header, bytes);
+      spanning_.see(header, bytes);
     }
     return {};
+  }
+
+  // Finds the lost offsets that a power cut may have taken together with their entry in a transaction index.
+  Result<void> find_unflushed_losses() {
+    for (const auto& [first, end] : log_.losses.lost.ranges()) {
+      if (end > check_.unflushed_from.value_or(end) && !TRY(shows_no_abort(first, end)))
+        unflushed_losses_.add(first, end);
+    }
+    return {};
+  }
+
+  // Whether the corrupt bytes at these offsets can still be recognized as one batch that is no ABORT marker.
+  Result<bool> shows_no_abort(Offset first, Offset end) const {
+    constexpr std::size_t kMarkerBytes = 78;
+    constexpr std::size_t kMarkerType = 69;  // the low byte of the type in its key
+    const auto after = std::ranges::lower_bound(log_.runs, first, {}, &SalvagedRun::last_offset);
+    const bool begins_file = has_file(first, kLogSuffix);
+    if (!begins_file && after == log_.runs.begin()) return false;
+    const std::string name = segment_file_name(begins_file ? first : std::prev(after)->file, kLogSuffix);
+    const std::shared_ptr<io::File> file = TRY(fs_.open(io::join(directory_, name), io::OpenMode::read));
+    std::array<std::byte, kMarkerBytes> bytes{};
+    TRY(file->read_at(begins_file ? FilePosition{0} : std::prev(after)->end, bytes));
+    const Result<BatchInfo> batch = describe_batch(bytes, FilePosition{0});
+    if (!batch || batch->base_offset != first || batch->last_offset != end - OffsetDelta{1}) return false;
+    return batch->size.value != std::ssize(bytes) || bytes[kMarkerType] != std::byte{0};
   }
 
   // --- markers ---
@@ -216,6 +255,7 @@ class GapFiller {
   // Whether the entry for this marker could have been in a .txnindex that is corrupt or was deleted.
   bool has_doubtful_index(const LostMarker& marker) const {
     if (lost_segments_.overlaps(marker.first_possible, marker.end_possible)) return true;
+    if (unflushed_losses_.overlaps(marker.first_possible, marker.end_possible)) return true;
     auto base = bases_.upper_bound(marker.first_possible);
     const Offset first = base == bases_.begin() ? Offset{0} : *--base;
     const auto corrupt = corrupt_indexes_.lower_bound(first);
@@ -302,6 +342,8 @@ class GapFiller {
   std::set<std::string> file_names_;
   std::set<Offset> bases_;      // of the segments that have at least one file left
   OffsetRanges lost_segments_;  // the offsets of segments that may have been deleted with all their files
+  OffsetRanges unflushed_losses_;
+  SpanningTransactions spanning_;  // of the last audit
   std::set<Offset> snapshots_;
   std::set<Offset> corrupt_indexes_;  // base offsets of .txnindex files
   bool has_lost_txn_index_ = false;   // some segment has an aborted transaction but no .txnindex

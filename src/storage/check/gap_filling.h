@@ -14,12 +14,12 @@
 // does not take the gap for a deleted segment.
 //
 // A transaction is known to have ended if a later producer snapshot, a higher producer epoch or the index entry of the
-// producer's next transaction shows it. Limits:
-//   - If a marker is lost and its index entry is gone without a trace, the transaction counts as committed. That takes
-//     two faults: the marker's .log is corrupt or missing and only its .txnindex was deleted, or a deleted segment
-//     directly follows a corrupt or incomplete one.
-//   - If nothing shows that a transaction ended in a gap, it shares the outcome of its producer's next transaction.
-//     That takes an unchanged producer epoch, and no producer snapshot between the two ends.
+// producer's next transaction shows it. One that merely may have ended gets an ABORT too, if the .txnindex is in doubt.
+// After a crash, that includes the entries that had not been flushed.
+//
+// Limit: if a marker is lost and its index entry is gone without a trace, the transaction counts as committed. That
+// takes two faults: the marker's .log is corrupt or missing and only its .txnindex was deleted, or a deleted segment
+// directly follows a corrupt or incomplete one.
 #pragma once
 
 #include <vector>

@@ -13,6 +13,8 @@
 #include "storage/check/segment_gaps.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
+#include "storage/health/lost_files.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/forward_reader.h"
 #include "storage/index/index_followers.h"
 #include "storage/producer/producer_state.h"
@@ -56,6 +58,7 @@ class PartitionChecker {
     check_.served_from = context_.log_start;
     check_.known_end = context_.recovery_point;
     check_.is_tiered = context_.is_tiered;
+    check_.unflushed_from = context_.unflushed_from;
     TRY(take_inventory());
     check_.known_end_is_exact =
         context_.last_stop == StopKind::clean && context_.last_stop_is_known && !context_.is_in_use;
@@ -71,6 +74,7 @@ class PartitionChecker {
     // A running cleaner replaces segments while they are listed.
     if (transactions_ && !context_.is_in_use) {
       report_lost_segments(check_, transactions_->lost_markers(), context_.gapless_from);
+      add_listed_losses();
     }
     TRY(epochs());
     TRY(topic_id());
@@ -138,6 +142,42 @@ class PartitionChecker {
       add(std::move(finding));
     }
     return {};
+  }
+
+  // Adds the losses that the manifest shows and that no finding covers yet.
+  void add_listed_losses() {
+    std::set<Offset> bases;
+    for (const CheckedSegment& segment : check_.checked) bases.insert(segment.base);
+    std::vector<LostFile> losses = compare_with_manifest(fs_, directory_, bases);
+    // A broker that has begun a repair has moved that evidence into the health file.
+    const Result<ReplicaHealth> health = read_replica_health(fs_, directory_);
+    for (std::size_t i = 1; health && i < check_.checked.size(); ++i) {
+      const CheckedSegment& before = check_.checked[i - 1];
+      const auto suspect = health->suspect_offsets.lower_bound(before.end_offset);
+      if (!before.is_whole || suspect == health->suspect_offsets.end() || *suspect >= check_.checked[i].base) continue;
+      losses.push_back({LostFile::Kind::listed, LostFile::Place::middle, before.end_offset, check_.checked[i].base});
+    }
+    for (const LostFile& lost : losses) {
+      if (check_.is_tiered && lost.place == LostFile::Place::start) continue;
+      const auto left = std::ranges::find(check_.checked, lost.base, &CheckedSegment::base);
+      if (left != check_.checked.end() && !left->is_whole) {
+        for (CheckFinding& finding : check_.findings) {
+          if (finding.file == segment_file_name(lost.base, kLogSuffix)) finding.at_next_start = RecoveryAction::kept;
+        }
+        continue;
+      }
+      const Offset first = left == check_.checked.end() ? lost.base : left->end_offset;
+      const auto covers = [&](const CheckFinding& finding) {
+        return finding.first_offset && finding.first_offset <= std::max(first, context_.log_start) && finding.end_offset >= lost.end;
+      };
+      check_.known_end = std::max(check_.known_end, lost.end);
+      if (first >= lost.end || std::ranges::any_of(check_.findings, covers)) continue;
+      add({.file = segment_file_name(first, kLogSuffix),
+           .finding = RecoveryFinding::missing,
+           .first_offset = std::max(first, context_.log_start),
+           .end_offset = lost.end,
+           .why = lost.describe() + "; restore it from a backup, or run `cordwood repair` to accept the loss"});
+    }
   }
 
   // Also the copy that a member sets aside when it accepts an older controller.
@@ -536,7 +576,8 @@ CheckContext context_at_next_start(io::FileSystem& fs, const io::Path& log_dir, 
     return offsets && offsets->contains(partition) ? offsets->at(partition) : Offset{0};
   };
   context.recovery_point = told(kRecoveryPointCheckpoint);
-  context.log_start = told(kLogStartCheckpoint);
+  const std::optional<LogManifest> manifest = read_log_manifest(fs, io::join(log_dir, partition.to_string()));
+  context.log_start = check_log_start(manifest, told(kLogStartCheckpoint)).entry.value_or(Offset{0});
   context.is_tiered = has_remote_epoch_file(fs, io::join(log_dir, partition.to_string()));
   return context;
 }

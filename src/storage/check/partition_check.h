@@ -75,6 +75,7 @@ struct PartitionCheck {
   // Set if a missing segment held a transaction marker: the first offset of the first such segment.
   std::optional<Offset> first_lost_marker;
   bool is_tiered = false;  // the records from `served_from` up to `log_start` are in remote storage
+  std::optional<Offset> unflushed_from = std::nullopt;  // that of the context
 
   bool is_damaged() const;
 };
@@ -99,6 +100,8 @@ struct CheckContext {
   std::optional<Offset> gapless_from = std::nullopt;
   // The records from `log_start` up to the first segment are in remote storage, so they are not missing.
   bool is_tiered = false;
+  // Set after a crash. A power cut may have taken the entries of a transaction index from this offset on.
+  std::optional<Offset> unflushed_from = std::nullopt;
 };
 
 // What the files of `log_dir` tell the next start about a partition of it; what cannot be read tells nothing.

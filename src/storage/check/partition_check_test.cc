@@ -6,6 +6,7 @@
 
 #include "storage/directory_files.h"
 #include "storage/log_testing.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::storage::partition_check_test {
@@ -115,6 +116,8 @@ TEST(PartitionCheck, AgreesWithTheBrokerAboutEveryCut) {
           bad[at] = static_cast<char>(bad[at] ^ 64);
         }
         put(*world.fs, path, bad);
+        // It would show the loss of whole batches, which causes no cut.
+        remove_log_manifest(*world.fs, kCheckedLog).value();
         CheckContext context;
         context.last_stop = StopKind::unclean;
         const PartitionCheck told = check_partition(*world.fs, kCheckedLog, context).value();

@@ -26,6 +26,7 @@ struct ReplicaFacts {
   LeaderEpoch leader_epoch;  // in the metadata
   Offset cleaned_below{0};   // the cleaner's checkpoint
   bool follows_repair = false;
+  Offset flushed_end{0};  // the recovery point
 };
 
 // Every method that returns a Result fails with Errc::corrupt if the load must stop, and with io.
@@ -36,6 +37,7 @@ class LoadGuard {
         directory_(std::move(directory)),
         facts_(facts),
         is_compacted_(is_compacted),
+        was_cleaned_by_kafka_(facts.cleaned_below > health.compacted_below),
         health_(std::move(health)) {
     health_.compacted_below = std::max(health_.compacted_below, facts.cleaned_below);
   }
@@ -54,15 +56,13 @@ class LoadGuard {
   }
   std::optional<LeaderEpoch> complete_epoch() const { return complete_epoch_; }
 
-  // Call it before the next three. The first segments of a tiered log are no loss. Once tiering has ended, that holds
+  // Call it before the next two. The first segments of a tiered log are no loss. Once tiering has ended, that holds
   // only as long as the directory has remote-epoch-checkpoint.
   void note_config(const LogConfig& config) { may_lack_head_ = config.remote_storage_enable; }
 
-  // Notes the lost ones as suspect, but does not stop the load.
-  Result<void> check_clean_segments();
   // For a log that needs a repair and is not loaded. Other replicas will ask where it starts. It always fails.
   Result<void> check_unopened(Offset log_start_checkpoint);
-  // Looks for the remains of segments whose .log is missing. `entries` is the listing from before any clean-up.
+  // Looks for lost segments. `entries` is the listing from before any clean-up.
   // `first_epoch_start` is from the leader epoch file.
   Result<void> check_files(const std::vector<io::DirectoryEntry>& entries, Offset log_start_checkpoint,
                            std::optional<Offset> first_epoch_start);
@@ -93,6 +93,7 @@ class LoadGuard {
   const io::Path directory_;
   ReplicaFacts facts_;
   const bool is_compacted_;
+  const bool was_cleaned_by_kafka_;
   ReplicaHealth health_;
   std::optional<LeaderEpoch> complete_epoch_;
   bool is_saved_ = true;

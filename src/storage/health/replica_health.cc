@@ -51,9 +51,8 @@ std::optional<ReplicaHealth> parse_replica_health(std::string_view text) {
   };
   const auto optional_offset = [&](const char* key) { return values.contains(key) ? offset(key) : Offset{0}; };
   const std::optional<std::vector<Offset>> suspects = parse_health_list(values["suspect.offsets"]);
-  const std::optional<std::vector<Offset>> segments = parse_health_list(values["clean.segments"]);
   const std::optional<std::vector<Offset>> ranges = parse_health_list(values["given.up"]);
-  if (!suspects || !segments || !ranges || segments->size() % 2 != 0 || ranges->size() % 2 != 0) return std::nullopt;
+  if (!suspects || !ranges || ranges->size() % 2 != 0) return std::nullopt;
   ReplicaHealth health{.suspect_offsets = {suspects->begin(), suspects->end()},
                        .is_stale = flag("stale"),
                        .is_short = flag("short"),
@@ -64,10 +63,7 @@ std::optional<ReplicaHealth> parse_replica_health(std::string_view text) {
                        .may_diverge = values.contains("may.diverge") && flag("may.diverge"),
                        .compacted_below = optional_offset("compacted.below"),
                        .unordered_below = optional_offset("unordered.below"),
-                       .clean_segments = {.cleaner_checkpoint = optional_offset("cleaner.checkpoint")}};
-  for (std::size_t i = 0; i < segments->size(); i += 2) {
-    health.clean_segments.sizes[(*segments)[i]] = ByteCount{(*segments)[i + 1].value};
-  }
+                       .flushed_end = offset(values.contains("flushed.end") ? "flushed.end" : "committed.end")};
   for (std::size_t i = 0; i < ranges->size(); i += 2) health.given_up[(*ranges)[i]] = (*ranges)[i + 1];
   return is_valid ? std::optional(std::move(health)) : std::nullopt;
 }
@@ -84,11 +80,8 @@ std::string format_replica_health(const ReplicaHealth& health) {
   std::vector<std::string> ranges;
   for (const auto& [from, to] : health.given_up) ranges.push_back(fmt::format("{}:{}", from, to));
   if (!ranges.empty()) text += fmt::format("given.up={}\n", fmt::join(ranges, ","));
-  std::vector<std::string> segments;
-  for (const auto& [base, size] : health.clean_segments.sizes) segments.push_back(fmt::format("{}:{}", base, size));
-  if (segments.empty()) return text;
-  return text + fmt::format("cleaner.checkpoint={}\nclean.segments={}\n", health.clean_segments.cleaner_checkpoint,
-                            fmt::join(segments, ","));
+  if (health.flushed_end != health.committed_end) text += fmt::format("flushed.end={}\n", health.flushed_end);
+  return text;
 }
 
 }  // namespace
@@ -102,6 +95,7 @@ void ReplicaHealth::add(const ReplicaHealth& other) {
   is_short = is_short || other.is_short;
   may_diverge = may_diverge || other.may_diverge;
   committed_end = std::max(committed_end, other.committed_end);
+  flushed_end = std::max(flushed_end, other.flushed_end);
   sparse_below = std::max(sparse_below, other.sparse_below);
   compacted_below = std::max(compacted_below, other.compacted_below);
   unordered_below = std::max(unordered_below, other.unordered_below);
@@ -109,7 +103,7 @@ void ReplicaHealth::add(const ReplicaHealth& other) {
 
 void ReplicaHealth::clear_short() {
   is_short = is_unproven = may_diverge = false;
-  committed_end = Offset{0};
+  committed_end = flushed_end = Offset{0};
   if (is_intact()) cause.clear();
 }
 

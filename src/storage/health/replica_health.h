@@ -22,14 +22,6 @@ inline constexpr const char* kRestoredFile = ".cordwood_restored";
 // In each log directory of a cluster member. The tools need it when they are not given the metadata log.
 inline constexpr const char* kMemberFile = ".cordwood_member";
 
-// The segments of a compacted log as the cleaner left them. The loss of one would otherwise look like compaction.
-struct CleanSegments {
-  // The list is outdated unless the cleaner's checkpoint is still this. Kafka does not update the list.
-  Offset cleaner_checkpoint{0};
-  std::map<Offset, ByteCount> sizes;  // by base offset
-  bool operator==(const CleanSegments&) const = default;
-};
-
 // Maps the first offset of each range to its end, which is exclusive.
 using GivenUpRanges = std::map<Offset, Offset>;
 
@@ -54,16 +46,16 @@ struct ReplicaHealth {
   Offset compacted_below{0};
   // Leader epochs below this offset need not ascend. A controller from a backup leaves such a log.
   Offset unordered_below{0};
-  CleanSegments clean_segments;
   // The offsets that `repair --accept-loss` has given up. The other replicas are asked for them first. The markers and
   // empty batches that the tool has put there are neither served nor used unless no replica has those offsets.
   GivenUpRanges given_up;
+  // The records below this offset are known to have been on this disk, so a power cut does not explain their loss.
+  Offset flushed_end{0};
 
   bool has_holes() const { return !suspect_offsets.empty() || !given_up.empty(); }
   bool needs_repair() const { return has_holes() || is_stale; }
   bool is_intact() const { return !needs_repair() && !is_short; }
   bool has_evidence() const { return needs_repair() || (is_short && !is_unproven); }
-  // Adds the faults of `other`, but not its clean segments.
   void add(const ReplicaHealth& other);
   void clear_short();
   void clear_faults();

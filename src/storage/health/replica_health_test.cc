@@ -25,7 +25,7 @@ class ReplicaHealthFile : public testing::Test {
                             .may_diverge = true,
                             .compacted_below = {20},
                             .unordered_below = {7},
-                            .clean_segments = {{20}, {{Offset{0}, ByteCount{700}}, {Offset{10}, ByteCount{0}}}}};
+                            .flushed_end = {30}};
 };
 
 TEST_F(ReplicaHealthFile, KeepsEveryFieldAndIsDeletedWhenNoneIsLeft) {
@@ -40,7 +40,7 @@ TEST_F(ReplicaHealthFile, MakesTheReplicaShortIfItIsMalformed) {
   const std::string sound = "version=1\nstale=false\nshort=false\ncommitted.end=0\nsparse.below=3\n";
   io::write_file_atomically(fs_, kFile, as_bytes(sound)).value();
   ASSERT_TRUE(read().is_intact());
-  for (const char* line : {"version=2", "short=", "sparse.below=-1", "suspect.offsets=1,x", "clean.segments=4"}) {
+  for (const char* line : {"version=2", "short=", "sparse.below=-1", "suspect.offsets=1,x", "given.up=4"}) {
     io::write_file_atomically(fs_, kFile, as_bytes(sound + line)).value();
     EXPECT_TRUE(read().is_short && read().has_evidence()) << line;
   }

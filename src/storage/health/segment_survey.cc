@@ -121,6 +121,9 @@ class SurveyBuilder {
     if (is_possible && !is_contradicted && !contradicts_next_ && (fits || successor == next(batch.last_offset))) {
       return trust(batch);
     }
+    if (following == nullptr && is_possible && !is_contradicted && !leaves_no_room && is_within_reach(batch)) {
+      hole_.unconfirmed = batch;
+    }
     const std::optional<Offset> expected = batch.position == hole_.start ? survey_.end_offset : hole_.whole_until;
     const bool is_in_sequence = expected && is_in_range(batch) && may_follow(*expected, batch.base_offset);
     hole_.whole_until = is_in_sequence ? std::optional(next(batch.last_offset)) : std::nullopt;
@@ -150,7 +153,10 @@ class SurveyBuilder {
 
   void close_hole(FilePosition end, std::optional<Offset> to, std::int32_t epoch_after) {
     const bool has_gap = to && *to > survey_.end_offset;
-    const bool is_allowed = !has_gap || (*to <= rules_.sparse_below && !overlaps(given_up_, survey_.end_offset, *to));
+    // No disk fault removes whole batches from the middle of a file; see compaction_gaps.h.
+    const bool is_inner = end < FilePosition{survey_.size.value};
+    const bool is_allowed =
+        !has_gap || ((is_inner || *to <= rules_.sparse_below) && !overlaps(given_up_, survey_.end_offset, *to));
     if (end == hole_.start && is_allowed) {
       if (has_gap) survey_.last_gap_end = *to;
       return;
@@ -182,7 +188,6 @@ class SurveyBuilder {
 
 Result<SegmentSurvey> survey_readable_runs(const ByteSource& file, const std::vector<ReadableRun>& runs,
                                            SurveyBuilder& builder) {
-  bool has_transactions = false;
   for (const ReadableRun& run : runs) {
     BatchScan scan(file, run.start, run.end);
     while (true) {
@@ -190,13 +195,10 @@ Result<SegmentSurvey> survey_readable_runs(const ByteSource& file, const std::ve
       // A block that was readable a moment ago may have failed since.
       if (!batch && batch.error().code != Errc::corrupt) return batch.error();
       if (!batch || !*batch) break;
-      has_transactions = has_transactions || ((*batch)->magic == 2 && scan.header().is_transactional());
       builder.add(**batch);
     }
   }
-  SegmentSurvey survey = builder.finish();
-  survey.has_transactions = has_transactions;
-  return survey;
+  return builder.finish();
 }
 
 }  // namespace

@@ -36,6 +36,8 @@ struct Hole {
   ByteCount doubtful_bytes;
   Offset doubtful_end{0};
   std::vector<BatchInfo> first_doubtful;  // at most two
+  // The last batch of the file, if its offset is possible, but the next segment does not begin after it.
+  std::optional<BatchInfo> unconfirmed;
   // Set if those batches fill the hole, and only their leader epochs are in doubt. It is the end of the last one.
   std::optional<Offset> whole_until;
   bool precedes_segments = false;  // it ends at the first segment of the log
@@ -49,7 +51,6 @@ struct SegmentSurvey {
   Offset end_offset;       // of the last trusted batch, or the base offset
   Offset last_gap_end{0};  // of the last gap that is no hole
   ByteCount size;
-  bool has_transactions = false;
 };
 
 // `next_base` is absent for the last segment. The offsets of `given_up` are holes, whatever the file has there.

@@ -4,10 +4,11 @@
 
 #include <algorithm>
 
-#include "storage/health/clean_segments.h"
+#include "storage/directory_files.h"
 #include "storage/health/log_integrity.h"
+#include "storage/health/lost_files.h"
 #include "storage/manager/loading/pending_log_files.h"
-#include "storage/repair/checked_compaction.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/segment.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -39,6 +40,18 @@ Result<void> sync_segments(io::FileSystem& fs, const io::Path& directory) {
   return fs.sync_directory(io::Path(io::parent_of(directory)));
 }
 
+// A load drops the leader epochs that have no records, but leaves them in the file until it is next written. They tell
+// the log's own continuation from a history that was given up, so a repair needs them.
+Result<void> close_for_repair(io::FileSystem& fs, PartitionLog& log) {
+  const io::Path path = io::join(log.directory(), kLeaderEpochCheckpoint);
+  const Result<std::vector<EpochEntry>> stored = read_epoch_checkpoint(fs, path);
+  const std::optional<EpochEntry> latest = log.latest_epoch();
+  TRY(log.close_cleanly());
+  const bool has_dropped = stored && !stored->empty() && stored->back().start_offset >= log.log_end_offset() &&
+                           (!latest || latest->epoch < stored->back().epoch);
+  return has_dropped ? write_epoch_checkpoint(fs, path, *stored) : Result<void>();
+}
+
 // Ends a recovery when the broker stops or the topic is deleted.
 class AbandonWatch final : public LoadWatch {
  public:
@@ -68,7 +81,6 @@ void HeldLogs::on_opened(const RegisteredLog& entry) const {
   if (log.integrity().is_short()) parts_.cleaner.truncated(log.partition(), entry.directory, active_base);
   log.integrity().update(
       [&](ReplicaHealth& health) { health.compacted_below = std::min(health.compacted_below, log.log_end_offset()); });
-  list_clean_segments(*env_.fs, log, parts_.cleaner.checkpoint(entry.directory, log.partition()).value_or(Offset{0}));
 }
 
 std::shared_ptr<HeldLog> HeldLogs::make_held(const PendingLog& pending, ReplicaHealth health, bool is_saved,
@@ -95,6 +107,7 @@ std::shared_ptr<HeldLog> HeldLogs::make_held(const PendingLog& pending, ReplicaH
 Result<void> HeldLogs::save_log_start(const TopicPartition& partition, Offset start) const {
   const PendingLogPtr old = parts_.pending.find(partition);
   if (!old || start <= old->log_start.value_or(Offset{0})) return {};
+  TRY(set_listed_log_start(*env_.fs, old->path(), start));
   const PendingLogPtr replacement =
       pending_like(*old, {start, old->high_watermark.value_or(Offset{0}), old->recovery_point.value_or(Offset{0})});
   replacement->held = old->held;
@@ -125,7 +138,7 @@ std::shared_ptr<HeldLog> HeldLogs::hold(const TopicPartition& partition) {
     ReplicaHealth health = log.integrity().health();
     const Result<bool> exists = env_.fs->exists(log.directory());
     const bool is_present = !exists || *exists;
-    const bool is_closed = is_present && log.close_cleanly().has_value();
+    const bool is_closed = is_present && close_for_repair(*env_.fs, log).has_value();
 
     PendingLog place;
     place.partition = partition;
@@ -138,7 +151,10 @@ std::shared_ptr<HeldLog> HeldLogs::hold(const TopicPartition& partition) {
                                                        log.high_watermark(), log.recovery_point_to_checkpoint()});
     // The recovery point of a log that was not flushed does not show how long it was.
     if (!is_closed) health.add({.is_short = true, .committed_end = log.high_watermark()});
-    health.add(find_lost_clean_segments(*env_.fs, log.directory(), health.clean_segments, cleaned_below(*pending)));
+    if (const auto entries = env_.fs->list(log.directory())) {
+      health.add(as_faults(
+          compare_with_manifest(*env_.fs, log.directory(), offsets_of_files(*entries, SegmentFileKind::log))));
+    }
     const std::optional<EpochEntry> latest = log.latest_epoch();
     const bool is_saved = env_.fs->create_directories(pending->path()).has_value() &&
                           write_replica_health(*env_.fs, pending->path(), health).has_value() &&
@@ -163,12 +179,16 @@ Result<void> HeldLogs::open(HeldLog& held, const LogConfig& config, std::optiona
     return Error{Errc::closed, fmt::format("{} is offline", held.directory())};
   }
   const PendingLogPtr pending = pending_like(*old, held.checkpoints());
+  if (const Offset start = held.checkpoints().log_start; start != old->log_start.value_or(Offset{0})) {
+    TRY(set_listed_log_start(*env_.fs, held.directory(), start));
+  }
   AbandonWatch watch(held);
   OpenOptions options{.config = config, .producer = producers_.current(), .watch = &watch};
   std::optional<LoadGuard> guard;
   if (leader_epoch) {
     options.guard =
-        &guard.emplace(*env_.fs, held.directory(), ReplicaFacts{*leader_epoch, cleaned_below(*pending), true},
+        &guard.emplace(*env_.fs, held.directory(),
+                       ReplicaFacts{*leader_epoch, cleaned_below(*pending), true, held.checkpoints().recovery_point},
                        config.cleanup_compact, held.health());
   }
   const Result<RegisteredLog> entry = open_pending_log(env_, *pending, options);
@@ -185,6 +205,8 @@ Result<void> HeldLogs::open(HeldLog& held, const LogConfig& config, std::optiona
   // If this fails, the next start checks the same segments again.
   if (health != held.health() && !guard) write_replica_health(*env_.fs, held.directory(), health).has_value();
   entry->log->integrity().set_health(health);
+  // The manifest lists the segments again. If this fails, the next flush does that.
+  if (health.is_intact()) entry->log->flush().has_value();
   on_opened(*entry);
   parts_.watcher.watch(*entry);
   bool is_registered = false;

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "storage/directory_files.h"
+#include "storage/health/segment_survey.h"
 #include "storage/segment/readable_batches.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -48,7 +49,7 @@ Result<void> make_durable_directory(io::FileSystem& fs, const io::Path& path) {
   return fs.sync_directory(io::Path(io::parent_of(parent)));
 }
 
-Result<void> copy_range(const io::File& from, FilePosition start, FilePosition end, io::File& to) {
+Result<void> copy_range(const ByteSource& from, FilePosition start, FilePosition end, io::File& to) {
   ByteVector buffer(kCopyChunk);
   for (FilePosition at = start; at < end;) {
     const auto wanted = std::min(kCopyChunk, static_cast<std::size_t>((end - at).value));
@@ -60,7 +61,7 @@ Result<void> copy_range(const io::File& from, FilePosition start, FilePosition e
   return to.sync();
 }
 
-Result<bool> same_bytes(const io::File& a, FilePosition a_start, const io::File& b, ByteCount size) {
+Result<bool> same_bytes(const ByteSource& a, FilePosition a_start, const io::File& b, ByteCount size) {
   ByteVector a_bytes(kCopyChunk);
   ByteVector b_bytes(kCopyChunk);
   for (std::int64_t at = 0; at < size.value;) {
@@ -173,7 +174,8 @@ Result<KeptCut> KeptCut::begin(io::FileSystem& fs, const io::Path& directory) {
 }
 
 Result<std::string> KeptCut::keep_tail(std::string_view log_name, FilePosition from, FilePosition end) {
-  const std::shared_ptr<io::File> log = TRY(fs_.open(io::join(directory_, log_name), io::OpenMode::read));
+  const std::shared_ptr<io::File> opened = TRY(fs_.open(io::join(directory_, log_name), io::OpenMode::read));
+  const std::shared_ptr<const ByteSource> log = with_unreadable_blocks_zeroed(opened, end - FilePosition{0});
   const std::string kept_name = fmt::format("{}{}{:010}", log_name, kTailMark, from.value);
   if (const std::int64_t newest = TRY(newest_cut(fs_, directory_)); newest > 0) {
     Result<std::shared_ptr<io::File>> kept =

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/directory_files.h"
 #include "storage/recovery/log_loader.h"
@@ -43,11 +44,17 @@ Result<void> keep_segments(const LogEnvironment& environment, const io::Path& di
 
 }  // namespace
 
+Result<bool> takes_readable_batch(const FoundCut& cut, std::span<const std::shared_ptr<Segment>> later) {
+  return TRY(can_be_read(cut.segment, cut.at, cut.end)) || TRY(any_can_be_read(later));
+}
+
 Result<void> keep_what_a_cut_takes(const LogEnvironment& environment, const io::Path& directory, RecoveryReport& report,
                                    const FoundCut& cut, std::span<const std::shared_ptr<Segment>> later) {
+  const Offset base = cut.segment.base_offset();
+  TRY(unlist_segments(*environment.fs, directory, base, later.empty() ? next(base) : Offset{INT64_MAX}));
   RecoveryVerdict verdict{.file = segment_file_name(cut.segment.base_offset(), kLogSuffix), .position = cut.at,
                           .bytes = cut.end - cut.at, .offset = cut.next_offset, .why = cut.reason};
-  const bool readable = TRY(can_be_read(cut.segment, cut.at, cut.end)) || TRY(any_can_be_read(later));
+  const bool readable = TRY(takes_readable_batch(cut, later));
   if (!readable) {
     note(environment, directory, report, std::move(verdict));
     return {};
@@ -67,6 +74,7 @@ Result<void> keep_what_a_cut_takes(const LogEnvironment& environment, const io::
 Result<void> keep_what_lies_below_the_start(const LogEnvironment& environment, const io::Path& directory,
                                             RecoveryReport& report, const SegmentList& segments, Offset end,
                                             Offset log_start) {
+  TRY(unlist_segments(*environment.fs, directory, Offset{0}, Offset{INT64_MAX}));
   if (!TRY(any_can_be_read(segments))) return {};
   KeptCut kept = TRY(KeptCut::begin(*environment.fs, directory));
   TRY(keep_segments(environment, directory, report, kept, segments, RecoveryFinding::below_log_start));

@@ -11,7 +11,9 @@
 #include "storage/directory_files.h"
 #include "storage/full_disk.h"
 #include "storage/health/load_guard.h"
+#include "storage/health/lost_files.h"
 #include "storage/index/index_builder.h"
+#include "storage/index/txn_index_audit.h"
 #include "storage/recovery/damaged_files.h"
 #include "storage/recovery/guarded_load.h"
 #include "storage/recovery/orphaned_aborts.h"
@@ -90,8 +92,12 @@ class Loader {
   Result<LoadedLog> run() {
     while (true) {
       Result<LoadedLog> loaded = load();
-      if (loaded || !overflowed_) return loaded;
-      TRY(split_segment(environment_, directory_, options_, *std::exchange(overflowed_, std::nullopt), report_));
+      if (loaded || (!overflowed_ && !has_stopped_)) return loaded;
+      if (std::exchange(has_stopped_, false)) {
+        TRY(std::exchange(options_.recover_alone, nullptr)(environment_, directory_, options_, suspicion_, report_));
+      } else {
+        TRY(split_segment(environment_, directory_, options_, *std::exchange(overflowed_, std::nullopt), report_));
+      }
       report_.segments_recovered = 0;
       report_.bytes_checked = {};
       unsaved_producers_.reset();
@@ -101,9 +107,10 @@ class Loader {
  private:
   Result<LoadedLog> load() {
     std::vector<io::DirectoryEntry> entries = TRY(list_or_create());
-    const std::vector<io::DirectoryEntry> found = options_.guard != nullptr ? entries : decltype(entries)();
+    const std::vector<io::DirectoryEntry> found = entries;
     if (TRY(clean_up_unfinished(fs_, directory_, entries, report_))) entries = TRY(fs_.list(directory_));
     const Inventory inventory = take_inventory(entries);
+    txn_indexes_ = offsets_of_files(entries, SegmentFileKind::txn_index);
     for (const std::string& name : inventory.odd) {
       note({.file = name, .finding = RecoveryFinding::odd_name, .action = RecoveryAction::passed_over});
     }
@@ -141,6 +148,10 @@ class Loader {
         TRY(guard_remote_producers(fs_, directory_, options_, first, inventory.logs.begin()->first));
       }
     }
+    if (options_.recover_alone != nullptr) {
+      if (!clean()) suspicion_.cuts_from = first_unflushed_base(inventory);
+      if (!may_lack_head) TRY(check_lost_files(found));
+    }
     if (may_be_tiered_ && options_.guard == nullptr) {
       std::vector<Offset> bases;
       for (const auto& [base, companions] : inventory.logs) bases.push_back(base);
@@ -148,8 +159,10 @@ class Loader {
     }
     TRY(open_segments(log, inventory));
     if (!clean()) {
-      report_.unflushed_gap = may_lack_head ? std::nullopt : find_lost_first_segment(log);
-      if (report_.unflushed_gap) TRY(check_gap(*report_.unflushed_gap, log.segments.front()->base_offset()));
+      if (const std::optional<Offset> gap = may_lack_head ? std::nullopt : find_lost_first_segment(log)) {
+        report_.unflushed_gap = gap;
+        TRY(check_gap(*gap, log.segments.front()->base_offset()));
+      }
       TRY(recover_unflushed(log));
     }
     TRY(find_log_end(log));
@@ -195,17 +208,76 @@ class Loader {
     storage::note(environment_, directory_, report_, std::move(verdict));
   }
 
+  // --- a log without other replicas ---
+
+  Error stop_for_recovery() {
+    has_stopped_ = true;
+    return {Errc::corrupt, "the log needs a repair"};
+  }
+
+  // Only a gap between two segments can hide the marker of readable records.
+  Result<void> check_lost_files(const std::vector<io::DirectoryEntry>& entries) {
+    const KnownStart known{.log_start = options_.log_start_checkpoint, .may_lack_head = true};
+    bool has_gap = false;
+    for (const LostFile& lost : find_lost_files(fs_, directory_, entries, known)) {
+      has_gap = has_gap || lost.place == LostFile::Place::middle;
+      if (lost.kind == LostFile::Kind::lone_index) continue;
+      // The manifest shows that it was flushed, whatever the checkpoint says.
+      suspicion_.cuts_from = std::max(suspicion_.cuts_from, lost.end);
+      note({.file = segment_file_name(lost.base, kLogSuffix),
+            .finding = RecoveryFinding::missing,
+            .action = RecoveryAction::passed_over,
+            .why = lost.describe() + ". If you have a copy, stop the broker and put it back"});
+    }
+    return has_gap ? stop_for_recovery() : Result<void>();
+  }
+
+  Result<void> check_cut(const FoundCut& cut, std::span<const std::shared_ptr<Segment>> later) {
+    if (!TRY(takes_readable_batch(cut, later))) return {};
+    suspicion_.cuts_from = std::min(suspicion_.cuts_from, cut.segment.base_offset());
+    return stop_for_recovery();
+  }
+
+  // For the gap from `end` on after segment `index`. Returns whether the later segments were saved and must be removed.
+  Result<bool> check_unflushed_gap(LoadedLog& log, std::size_t index, Offset end) {
+    if (options_.recover_alone == nullptr && !suspicion_.must_cut) return false;
+    const auto producers = TRY(read_sound_snapshot(fs_, directory_, end));
+    const auto is_open = [](const ProducerEntry& producer) { return producer.current_txn_first_offset.has_value(); };
+    if (!producers || std::ranges::none_of(*producers, is_open)) return false;
+    if (!suspicion_.must_cut) return stop_for_recovery();
+    const FilePosition at{log.segments[index]->size().value};
+    TRY(keep_what_a_cut_takes(environment_, directory_, report_,
+                              {*log.segments[index], at, at, end, "a transaction may have ended in the missing batches"},
+                              std::span(log.segments).subspan(index + 1)));
+    return true;
+  }
+
+  // --- any log ---
+
   // `later` are the segments that go when this one is cut.
   Result<ByteCount> recover(LoadedLog& log, Segment& segment, std::span<const std::shared_ptr<Segment>> later) {
+    const io::Path txn_index = segment.path_of(kTxnIndexSuffix);
+    const bool may_stop = options_.guard != nullptr || options_.recover_alone != nullptr;
+    std::optional<ByteVector> aborts;
+    if (may_stop && txn_indexes_.contains(segment.base_offset())) {
+      if (Result<ByteVector> bytes = io::read_file(fs_, txn_index)) aborts = std::move(*bytes);
+    }
     RecoveryContext context{
         environment_, options_, log.snapshots, log.epochs, report_, [&](const FoundCut& cut) -> Result<void> {
           if (options_.guard != nullptr) TRY(guard_cut(options_, log, cut, later));
+          if (options_.recover_alone != nullptr) TRY(check_cut(cut, later));
           return keep_what_a_cut_takes(environment_, directory_, report_, cut, later);
         }};
     context.unsaved_producers = &unsaved_producers_;
     if (may_defer_sync(log, segment)) context.unsynced_snapshot = &log.unsynced_snapshot;
     Result<ByteCount> cut = recover_segment(context, segment, log.segments);
     if (context.overflowed) overflowed_ = segment.base_offset();
+    // The recovery has emptied the index, which may be the only record of an ABORT in the corrupt bytes.
+    if (!cut && cut.error().code == Errc::corrupt && aborts) {
+      const bool had_stopped = std::exchange(has_stopped_, false);
+      TRY(io::write_file_atomically(fs_, txn_index, *aborts));
+      has_stopped_ = had_stopped;
+    }
     return cut;
   }
 
@@ -413,6 +485,8 @@ class Loader {
         const Offset end = TRY(log.segments[i]->find_end()).next_offset;
         const Offset next_base = log.segments[i + 1]->base_offset();
         TRY(check_gap(end, next_base));
+        const bool is_lost = end < next_base && end >= std::max(options_.recovery_point_checkpoint, suspicion_.cuts_from);
+        if (is_lost && TRY(check_unflushed_gap(log, i, end))) return remove_segments(log, i + 1);
         if (end >= options_.recovery_point_checkpoint && end < next_base && !report_.unflushed_gap) {
           report_.unflushed_gap = end;
         }
@@ -529,6 +603,9 @@ class Loader {
   bool epochs_lost_ = false;  // or wrong: to be read from the batches
   bool epochs_wrong_ = false;
   bool may_be_tiered_ = false;
+  std::set<Offset> txn_indexes_;  // the segments that had one
+  LoadSuspicion suspicion_;
+  bool has_stopped_ = false;  // for OpenOptions::recover_alone
   std::optional<ProducerState> unsaved_producers_;  // see RecoveryContext
   std::optional<Offset> overflowed_;                // the base of a segment that must be split
 };

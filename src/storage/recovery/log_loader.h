@@ -41,6 +41,12 @@ struct LoadedLog {
 Result<LoadedLog> load_log(const LogEnvironment& environment, const io::Path& directory, const OpenOptions& options,
                            RecoveryReport& report);
 
+// What a load without a guard shares with OpenOptions::recover_alone.
+struct LoadSuspicion {
+  Offset cuts_from{INT64_MAX};  // The load cuts the log at the first corrupt batch from this offset on.
+  bool must_cut = false;        // The result: it must also cut at a gap that interrupts a transaction.
+};
+
 // Adds to the report, and says so in a warning.
 void note(const LogEnvironment& environment, const io::Path& directory, RecoveryReport& report, RecoveryVerdict verdict);
 
@@ -76,6 +82,9 @@ Result<ByteCount> recover_segment(RecoveryContext& context, Segment& segment, co
 // Errors: io, no_space.
 Result<void> split_segment(const LogEnvironment& environment, const io::Path& directory, const OpenOptions& options,
                            Offset base_offset, RecoveryReport& report);
+
+// `later` are the segments that the cut removes too. Errors: io.
+Result<bool> takes_readable_batch(const FoundCut& cut, std::span<const std::shared_ptr<Segment>> later);
 
 // Puts what a cut would take out of the log below damaged/ when any of it can be read: the end of the segment, and of `later`,
 // the segments that will go with it, every one that is not empty. Errors: io; no_space, with nothing changed.

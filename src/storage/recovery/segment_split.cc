@@ -4,6 +4,7 @@
 // The new segments are written beside it as .cleaned and become .swap once all are durable, the highest first: from there on
 // the end is that of a stopped cleaner (unfinished_files.cc), whatever happens.
 
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/segment_split.h"
 
 #include <fmt/format.h>
@@ -104,6 +105,7 @@ Result<bool> needs_split(const ByteSource& log, FilePosition end, Offset base, O
 
 Result<void> split_segment(const LogEnvironment& environment, const io::Path& directory, const OpenOptions& options,
                            Offset base_offset, RecoveryReport& report) {
+  TRY(unlist_segments(*environment.fs, directory, base_offset, next(base_offset)));
   const std::vector<std::shared_ptr<Segment>> segments = TRY(Splitter(environment, directory, options).run(base_offset));
   TRY(environment.fs->sync_directory(directory));
   for (std::size_t i = segments.size(); i-- > 0;) TRY(segments[i]->change_suffix(kSwapSuffix));

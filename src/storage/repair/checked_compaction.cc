@@ -38,30 +38,14 @@ Result<void> prepare_compaction(io::FileSystem& fs, PartitionLog& log, Offset en
   LogIntegrity& integrity = log.integrity();
   const auto allow_gaps = [end](ReplicaHealth& health) {
     health.compacted_below = std::max(health.compacted_below, end);
-    health.clean_segments = {};
   };
-  if (integrity.is_watched()) {
-    TRY(verify_segments_below(fs, log, end, between));
-  } else if (integrity.health().clean_segments.sizes.empty()) {
+  if (!integrity.is_watched()) {
     // The partition may get another replica.
     integrity.update(allow_gaps);
     return {};
   }
+  TRY(verify_segments_below(fs, log, end, between));
   return integrity.save(fs, log.directory(), allow_gaps);
-}
-
-void list_clean_segments(io::FileSystem& fs, const PartitionLog& log, Offset cleaner_checkpoint) {
-  const std::shared_ptr<const SegmentList> segments = log.segment_list();
-  const auto list = [&](ReplicaHealth& health) {
-    health.clean_segments = {};
-    for (std::size_t i = 0; i + 1 < segments->size(); ++i) {
-      const Segment& segment = *(*segments)[i];
-      if (segment.base_offset() >= health.compacted_below) break;
-      health.clean_segments.cleaner_checkpoint = cleaner_checkpoint;
-      health.clean_segments.sizes[segment.base_offset()] = segment.size();
-    }
-  };
-  log.integrity().save(fs, log.directory(), list).has_value();
 }
 
 }  // namespace cordwood::storage

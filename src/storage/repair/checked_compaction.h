@@ -14,7 +14,4 @@ namespace cordwood::storage {
 Result<void> prepare_compaction(io::FileSystem& fs, PartitionLog& log, Offset end,
                                 const std::function<Result<void>(ByteCount)>& between);
 
-// Lists the compacted segments in the health file. A failure only leaves the log without that protection.
-void list_clean_segments(io::FileSystem& fs, const PartitionLog& log, Offset cleaner_checkpoint);
-
 }  // namespace cordwood::storage

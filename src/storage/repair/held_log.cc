@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "storage/directory_files.h"
+#include "storage/health/lost_files.h"
 #include "storage/log/tiering/log_tiering.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/recovery/log_loader.h"
 #include "storage/recovery/remote_epoch_file.h"
 #include "storage/segment/readable_batches.h"
@@ -34,13 +36,7 @@ std::vector<io::Path> lone_indexes(io::FileSystem& fs, const io::Path& directory
 }
 
 Result<std::set<Offset>> list_segments(io::FileSystem& fs, const io::Path& directory) {
-  std::set<Offset> segments;
-  for (const io::DirectoryEntry& entry : TRY(fs.list(directory))) {
-    const SegmentFileName name = parse_segment_file_name(entry.name);
-    const bool is_log = name.kind == SegmentFileKind::log && name.state == SegmentFileState::current;
-    if (is_log && name.offset) segments.insert(*name.offset);
-  }
-  return segments;
+  return offsets_of_files(TRY(fs.list(directory)), SegmentFileKind::log);
 }
 
 std::set<Offset> suspects_in(const ReplicaHealth& health, const std::set<Offset>& segments) {
@@ -59,6 +55,19 @@ GivenUpRanges ranges_from(const GivenUpRanges& ranges, Offset start) {
     if (to > start) rest[std::max(from, start)] = std::max(rest[std::max(from, start)], to);
   }
   return rest;
+}
+
+// The next load recovers a segment that has no offset index.
+Result<void> have_indexes_rebuilt(io::FileSystem& fs, const io::Path& directory, Offset base) {
+  Result<void> removed = fs.remove_file(io::join(directory, segment_file_name(base, kOffsetIndexSuffix)));
+  return removed || removed.error().code != Errc::not_found ? removed : Result<void>();
+}
+
+Result<void> forget_epochs_from(io::FileSystem& fs, const io::Path& directory, Offset from) {
+  const io::Path path = io::join(directory, kLeaderEpochCheckpoint);
+  Result<std::vector<EpochEntry>> entries = read_epoch_checkpoint(fs, path);
+  const auto is_later = [from](const EpochEntry& entry) { return entry.start_offset >= from; };
+  return entries && std::erase_if(*entries, is_later) > 0 ? write_epoch_checkpoint(fs, path, *entries) : Result<void>();
 }
 
 // The epoch file may have been rebuilt from a corrupt batch in the hole. Without the file, the next load rebuilds it.
@@ -102,7 +111,6 @@ HeldLog::Checkpoints HeldLog::checkpoints() const {
 void HeldLog::configure(const LogConfig& config, LeaderEpoch leader_epoch) {
   const MutexLock lock(files_mu_);
   // A higher epoch changes no survey: every batch on the disk was written before the log was closed.
-  if (config.cleanup_compact != config_.cleanup_compact) surveys_.clear();
   config_ = config;
   max_epoch_ = std::max(max_epoch_, leader_epoch.value);
 }
@@ -166,10 +174,10 @@ Result<void> HeldLog::prepare_to_change() {
 Result<void> HeldLog::update_health(const std::function<void(ReplicaHealth&)>& change) {
   ReplicaHealth updated = health();
   change(updated);
-  // Every change of the segments begins here. The next load lists them again.
-  updated.clean_segments = {};
-  if (updated == health() && is_health_saved()) return {};
-  TRY(write_replica_health(fs_, directory_, updated));
+  updated.flushed_end = updated.is_intact() ? Offset{0} : std::max(updated.flushed_end, checkpoints().recovery_point);
+  if (updated != health() || !is_health_saved()) TRY(write_replica_health(fs_, directory_, updated));
+  // Every change of the segments begins here. The health file has what the manifest showed to be lost.
+  TRY(unlist_segments(fs_, directory_, Offset{0}, Offset{INT64_MAX}));
   const MutexLock lock(mu_);
   health_ = std::move(updated);
   is_health_saved_ = true;
@@ -216,8 +224,7 @@ Result<const SegmentSurvey*> HeldLog::survey(Offset base) {
     const bool is_unordered = found.end_offset < state.unordered_below;
     // Compaction could have left this gap, but there is evidence of a missing file.
     const auto suspect = state.suspect_offsets.lower_bound(found.end_offset);
-    if (!ends_with_hole && suspect != state.suspect_offsets.end() && *suspect < *next_base &&
-        (config_.cleanup_compact || *next_base > state.sparse_below)) {
+    if (!ends_with_hole && suspect != state.suspect_offsets.end() && *suspect < *next_base) {
       found.holes.push_back({.segment = base,
                              .start = end,
                              .end = end,
@@ -244,10 +251,18 @@ std::optional<Hole> HeldLog::missing_start() {
   const Offset from = std::max(*suspects.begin(), checkpoints().log_start);
   const Offset first_base = *segments_->begin();
   if (from >= first_base) return std::nullopt;
-  const bool is_accepted =
-      !config_.cleanup_compact && first_base <= state.sparse_below && !overlaps(state.given_up, from, first_base);
-  if (is_accepted && lone_indexes(fs_, directory_, from, first_base).empty()) return std::nullopt;
   return Hole{.segment = from, .from = from, .to = first_base, .precedes_segments = true};
+}
+
+// The last batch may follow a gap that all replicas have. A later epoch would show that the logs have diverged.
+Hole HeldLog::with_known_end(Hole hole) const {
+  const Checkpoints known = checkpoints();
+  if (hole.to || hole.doubtful_end <= hole.from ||
+      hole.doubtful_end > std::max(known.recovery_point, known.high_watermark))
+    return hole;
+  hole.to = hole.doubtful_end;
+  hole.epoch_after = std::ranges::max(hole.first_doubtful, {}, &BatchInfo::leader_epoch).leader_epoch;
+  return hole;
 }
 
 Result<std::optional<Hole>> HeldLog::next_hole() {
@@ -263,11 +278,10 @@ Result<std::optional<Hole>> HeldLog::next_hole() {
     if (following == segments_->begin()) continue;
     const Offset base = *std::prev(following);
     const SegmentSurvey& found = *TRY(survey(base));
-    if (!found.holes.empty()) return std::optional(found.holes.front());
+    if (!found.holes.empty()) return std::optional(with_known_end(found.holes.front()));
     last_gap_end = std::max(last_gap_end, found.last_gap_end);
-    // A wrong index may have raised the suspicion. The next load rebuilds it.
-    const Result<void> removed = fs_.remove_file(io::join(directory_, segment_file_name(base, kOffsetIndexSuffix)));
-    if (!removed && removed.error().code != Errc::not_found) return removed.error();
+    // A wrong index may have raised the suspicion.
+    TRY(have_indexes_rebuilt(fs_, directory_, base));
   }
   TRY(remove_indexes_without_segment());
   TRY(update_health([&](ReplicaHealth& health) {
@@ -351,14 +365,6 @@ std::vector<EpochEntry> HeldLog::epochs() {
   return entries && !is_abandoned_ ? std::move(*entries) : std::vector<EpochEntry>();
 }
 
-Result<bool> HeldLog::may_hide_transactions(const Hole& hole) {
-  const MutexLock lock(files_mu_);
-  TRY(prepare());
-  if (segments_->contains(hole.segment) && TRY(survey(hole.segment))->has_transactions) return true;
-  return std::ranges::any_of(TRY(fs_.list(directory_)),
-                             [](const io::DirectoryEntry& entry) { return entry.name.ends_with(kTxnIndexSuffix); });
-}
-
 Result<HeldLog::Read> HeldLog::read(Offset from) {
   const MutexLock lock(files_mu_);
   TRY(prepare());
@@ -379,7 +385,11 @@ Result<HeldLog::Read> HeldLog::read_surveyed(Offset from) {
     const auto run = std::ranges::upper_bound(found.runs, from, {}, &TrustedRun::end_offset);
     for (const Hole& hole : found.holes) {
       const bool precedes_run = run == found.runs.end() || hole.end <= run->start;
-      if (precedes_run && hole.to && *hole.to > std::max(from, hole.from)) return Read{.hole_end = hole.to};
+      if (!precedes_run || !hole.to || *hole.to <= std::max(from, hole.from)) continue;
+      const std::optional<BatchInfo> lone = hole.unconfirmed;
+      if (!lone || from > lone->last_offset) return Read{.hole_end = hole.to};
+      if (from < lone->base_offset) return Read{.hole_end = lone->base_offset};
+      return Read{TRY(read_bytes(base, lone->position, lone->end())), next(lone->last_offset)};
     }
     if (run == found.runs.end()) continue;
     const FilePosition end = run->end;
@@ -389,11 +399,32 @@ Result<HeldLog::Read> HeldLog::read_surveyed(Offset from) {
     if (!batch || FilePosition{segment.size.value} < end) {
       return Error{Errc::corrupt, fmt::format("{} has changed at offset {} during its repair", directory_, from)};
     }
-    ByteVector batches(static_cast<std::size_t>((end - batch->position).value));
-    batches.resize(TRY(segment.file->read_at(batch->position, batches)));
-    return Read{.batches = std::move(batches)};
+    return Read{.batches = TRY(read_bytes(base, batch->position, end))};
   }
   return Read();
+}
+
+Result<ByteVector> HeldLog::read_substitutes(const Hole& hole) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare());
+  ByteVector bytes;
+  if (hole.size() == ByteCount{0}) return bytes;
+  const OpenSegment segment = TRY(open_segment(hole.segment));
+  for (const ReadableRun& run : TRY(find_readable(*segment.file, hole.start, hole.end, hole.segment))) {
+    BatchScan scan(*segment.file, run.start, run.end);
+    while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
+      if (!overlaps(health().given_up, batch->last_offset, next(batch->last_offset))) continue;
+      std::ranges::copy(TRY(read_bytes(hole.segment, batch->position, batch->end())), std::back_inserter(bytes));
+    }
+  }
+  return bytes;
+}
+
+Result<ByteVector> HeldLog::read_bytes(Offset base, FilePosition start, FilePosition end) {
+  const OpenSegment segment = TRY(open_segment(base));
+  ByteVector bytes(static_cast<std::size_t>((end - start).value));
+  bytes.resize(TRY(segment.file->read_at(start, bytes)));
+  return bytes;
 }
 
 // --- changing ---
@@ -417,14 +448,10 @@ Result<void> HeldLog::begin_extension() {
   const MutexLock lock(files_mu_);
   TRY(prepare_to_change());
   TRY(update_health([](ReplicaHealth&) {}));
-  const Offset end = TRY(find_tip()).end;
-  // An epoch that began at the end has no records here, and would pass for that of the new ones.
-  const io::Path path = io::join(directory_, kLeaderEpochCheckpoint);
-  Result<std::vector<EpochEntry>> entries = read_epoch_checkpoint(fs_, path);
-  if (entries && std::erase_if(*entries, [end](const EpochEntry& entry) { return entry.start_offset >= end; }) > 0) {
-    TRY(write_epoch_checkpoint(fs_, path, *entries));
-  }
-  staged_ = Staged{TRY(LogSplice::begin(fs_, directory_, end, config_.segment_bytes)), std::nullopt, false, end};
+  const LogTip tip = TRY(find_tip());
+  staged_ =
+      Staged{TRY(LogSplice::begin(fs_, directory_, tip.end, config_.segment_bytes)), std::nullopt, false, tip.end};
+  staged_->last_epoch = tip.epoch;
   return {};
 }
 
@@ -459,30 +486,15 @@ Result<void> HeldLog::stage(std::span<const BatchToAppend> batches) {
   const MutexLock lock(files_mu_);
   TRY(prepare());
   if (!staged_) return Error{Errc::not_found, fmt::format("a file of {} was removed during its repair", directory_)};
-  if (!batches.empty()) max_epoch_ = std::max(max_epoch_, batches.back().info.leader_epoch);
-  return staged_->splice.append(batches);
-}
-
-Result<void> HeldLog::stage_substitutes(const Hole& hole, Offset from, Offset to) {
-  ByteVector bytes;
-  {
-    const MutexLock lock(files_mu_);
-    TRY(prepare());
-    const GivenUpRanges given_up = health().given_up;
-    if (hole.size() == ByteCount{0} || !overlaps(given_up, from, to)) return {};
-    const OpenSegment segment = TRY(open_segment(hole.segment));
-    for (const ReadableRun& run : TRY(find_readable(*segment.file, hole.start, hole.end, hole.segment))) {
-      BatchScan scan(*segment.file, run.start, run.end);
-      while (const std::optional<BatchInfo> batch = TRY(scan.next())) {
-        if (batch->base_offset < from || batch->last_offset >= to) continue;
-        if (!overlaps(given_up, batch->last_offset, next(batch->last_offset))) continue;
-        const std::size_t staged = bytes.size();
-        bytes.resize(staged + static_cast<std::size_t>(batch->size.value));
-        TRY(segment.file->read_at(batch->position, std::span(bytes).subspan(staged)));
-      }
-    }
+  for (const BatchToAppend& batch : batches) {
+    const BatchInfo& info = batch.info;
+    if (info.magic == 2 && info.base_offset > staged_->end) staged_->last_gap_end = info.base_offset;
+    staged_->end = next(info.last_offset);
+    if (info.magic == 2 && info.leader_epoch < staged_->last_epoch) staged_->unordered_end = staged_->end;
+    staged_->last_epoch = info.leader_epoch;
+    max_epoch_ = std::max(max_epoch_, info.leader_epoch);
   }
-  return stage(split_replicated_batches(bytes).batches);
+  return staged_->splice.append(batches);
 }
 
 Result<void> HeldLog::commit(const Change& change) {
@@ -504,13 +516,19 @@ Result<void> HeldLog::commit(const Change& change) {
   TRY(update_health([&](ReplicaHealth& health) {
     health.add({.is_stale = change.is_stale, .is_short = change.is_short, .cause = health.cause});
   }));
+  if (change.forgets_later_epochs) TRY(forget_epochs_from(fs_, directory_, from));
   if (staged_->hole) TRY(forget_impossible_epochs(fs_, directory_, *staged_->hole));
   // A hole at the end of a segment reaches up to the next one.
   const auto following = segments_->upper_bound(from);
   const bool reaches_next_segment = !replaces_all && following != segments_->end();
   const Offset filled_to = !reaches_next_segment ? from : staged_->hole ? staged_->hole->to.value_or(from) : *following;
   const bool ends_segment = reaches_next_segment && filled_to == *following;
+  // The indexes of a segment that has lost its end still name the lost batches.
+  if (ends_segment && following != segments_->begin())
+    TRY(have_indexes_rebuilt(fs_, directory_, *std::prev(following)));
   const Offset hole_end = staged_->to;
+  const Offset last_gap_end = staged_->end < hole_end ? hole_end : staged_->last_gap_end;
+  const Offset unordered_end = staged_->unordered_end;
   // The tool has rebuilt the later producer snapshots and transaction indexes without these records.
   const bool was_given_up = overlaps(health().given_up, from, hole_end);
   TRY(install(std::move(replaced),
@@ -518,8 +536,8 @@ Result<void> HeldLog::commit(const Change& change) {
   for (const io::Path& index : lone_indexes(fs_, directory_, from, filled_to)) TRY(fs_.remove_file(index));
   // A crash before this leaves gaps that are checked with the other replicas once more.
   return update_health([&](ReplicaHealth& health) {
-    health.sparse_below = std::max(health.sparse_below, change.last_gap_end);
-    health.unordered_below = std::max(health.unordered_below, change.unordered_end);
+    health.sparse_below = std::max(health.sparse_below, last_gap_end);
+    health.unordered_below = std::max(health.unordered_below, unordered_end);
     health.given_up = ranges_from(health.given_up, hole_end);
     // They would be taken for evidence against whatever gap is left there.
     if (ends_segment) std::erase_if(health.suspect_offsets, [&](Offset one) { return one >= from && one < filled_to; });
@@ -553,7 +571,9 @@ Result<void> HeldLog::note_lost_end() {
 // The producer snapshots above `outdated_from` describe records that are gone. So does the whole epoch file if it is 0.
 Result<void> HeldLog::install(std::set<Offset> replaced, std::optional<Offset> outdated_from) {
   std::vector<std::string> outdated;
-  if (outdated_from == Offset{0}) outdated = {kLeaderEpochCheckpoint, kRemoteEpochCheckpoint};
+  // After a cut, it is the evidence of what the log had.
+  if (outdated_from == Offset{0} && (staged_->replaces_all || staged_->to > Offset{0}))
+    outdated = {kLeaderEpochCheckpoint, kRemoteEpochCheckpoint};
   for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
     const SegmentFileName name = parse_segment_file_name(entry.name);
     if (outdated_from && name.offset > outdated_from && name.kind != SegmentFileKind::log)
@@ -575,6 +595,12 @@ Result<void> HeldLog::discard() {
   if (!staged_ || is_abandoned_) return {};
   staged_.reset();
   return finish_splice(fs_, directory_);
+}
+
+Result<std::string> HeldLog::save(const RemovedPart& part, std::string_view why) {
+  const MutexLock lock(files_mu_);
+  TRY(prepare_to_change());
+  return keep_removed_records(fs_, directory_, part, why);
 }
 
 Result<void> HeldLog::cut(const Hole& hole) {
@@ -624,6 +650,12 @@ void HeldLog::add_faults(const ReplicaHealth& faults) {
 void HeldLog::advance_log_start(Offset offset) {
   const MutexLock lock(mu_);
   checkpoints_.log_start = std::max(checkpoints_.log_start, offset);
+}
+
+Result<void> HeldLog::clear_stale() {
+  const MutexLock lock(files_mu_);
+  TRY(prepare_to_change());
+  return update_health([](ReplicaHealth& health) { health.is_stale = false; });
 }
 
 Result<void> HeldLog::clear_short() {

@@ -19,21 +19,16 @@
 
 #include "base/mutex.h"
 #include "storage/checkpoint_file.h"
+#include "storage/health/kept_records.h"
 #include "storage/health/load_guard.h"
 #include "storage/health/segment_survey.h"
 #include "storage/log_config.h"
+#include "storage/plan/facts.h"
 #include "storage/repair/log_splice.h"
 
 namespace cordwood::storage {
 
 struct RemotePrefix;
-
-// Where a log ends. Of two logs that are not known to have diverged, the one with the greater tip is the better one.
-struct LogTip {
-  std::int32_t epoch = -1;  // of the last batch
-  Offset end;
-  auto operator<=>(const LogTip&) const = default;
-};
 
 class HeldLog {
  public:
@@ -57,6 +52,7 @@ class HeldLog {
 
   HeldLog(io::FileSystem& fs, Options options);
 
+  io::FileSystem& fs() const { return fs_; }
   const TopicPartition& partition() const { return partition_; }
   const io::Path& directory() const { return directory_; }
   ReplicaHealth health() const;
@@ -85,15 +81,15 @@ class HeldLog {
   Result<LogTip> tip();
   // Empty if the leader epoch file is unreadable.
   std::vector<EpochEntry> epochs();
-  // Whether the bytes of `hole` may have held a transaction's records or marker.
-  Result<bool> may_hide_transactions(const Hole& hole);
 
   struct Read {
     ByteVector batches;
-    std::optional<Offset> hole_end;  // set, in place of batches, if the offset lies in a hole
+    std::optional<Offset> hole_end;  // Set if the offset lies in a hole. Any batch is then Hole::unconfirmed.
   };
   // About a megabyte of trusted batches, from the first one that reaches `from`.
   Result<Read> read(Offset from);
+  // The batches that `repair --accept-loss` has put into the hole.
+  Result<ByteVector> read_substitutes(const Hole& hole);
 
   // --- changing ---
 
@@ -106,17 +102,17 @@ class HeldLog {
   Result<void> begin_replacement_after(const RemotePrefix& prefix);
   Result<void> stage_producer_snapshot(Offset offset, BytesView snapshot);
   Result<void> stage(std::span<const BatchToAppend> batches);
-  // Stages the batches that `repair --accept-loss` has put into `hole` from `from` to `to`, exclusive.
-  Result<void> stage_substitutes(const Hole& hole, Offset from, Offset to);
+
   struct Change {
-    Offset last_gap_end{0};     // of the staged batches
-    Offset unordered_end{0};    // of the last of them whose leader epoch is lower than that before it
-    bool is_identical = false;  // they are the very batches that the log had
-    bool is_short = false;      // the replica must not count as complete afterwards
-    bool is_stale = false;      // the whole log must be copied afterwards
+    bool is_identical = false;          // the staged batches are the very ones that the log had
+    bool is_short = false;              // the replica must not count as complete afterwards
+    bool is_stale = false;              // the whole log must be copied afterwards
+    bool forgets_later_epochs = false;  // the epoch file is wrong from the start of the change on
   };
   Result<void> commit(const Change& change);
   Result<void> discard();
+  // Copies a part of the log into damaged/, and returns a sentence that says where.
+  Result<std::string> save(const RemovedPart& part, std::string_view why);
   // Removes the hole and everything after it, which makes the replica short.
   Result<void> cut(const Hole& hole);
   // Trusts the batches of a hole that has `whole_until`.
@@ -127,8 +123,9 @@ class HeldLog {
   // They are saved with the next change.
   void add_faults(const ReplicaHealth& faults);
   void advance_log_start(Offset offset);
-  // Declares the replica complete as it is.
+  // These declare the replica complete as it is.
   Result<void> clear_short();
+  Result<void> clear_stale();
 
  private:
   struct Staged {
@@ -137,6 +134,11 @@ class HeldLog {
     bool replaces_all = false;
     Offset from;
     Offset to{0};  // of the hole that is filled
+    // Of the staged batches.
+    Offset end = from;
+    Offset last_gap_end{0};
+    std::int32_t last_epoch = -1;
+    Offset unordered_end{0};  // of the last one whose leader epoch is lower than that before it
   };
   struct OpenSegment {
     std::shared_ptr<const ByteSource> file;
@@ -153,6 +155,8 @@ class HeldLog {
   Result<std::int32_t> first_epoch_from(Offset base) REQUIRES(files_mu_);
   std::optional<Hole> missing_start() REQUIRES(files_mu_);
   Result<Read> read_surveyed(Offset from) REQUIRES(files_mu_);
+  Result<ByteVector> read_bytes(Offset base, FilePosition start, FilePosition end) REQUIRES(files_mu_);
+  Hole with_known_end(Hole hole) const;
   Result<std::optional<LogTip>> find_last_batch() REQUIRES(files_mu_);
   Result<LogTip> find_tip() REQUIRES(files_mu_);
   Result<void> note_lost_end() REQUIRES(files_mu_);

@@ -66,13 +66,13 @@ def compile_mutant(build, source, text, scratch):
     sys.exit(f"{build}/compile_commands.json has no command for {source}")
 
 
-def link_mutant(build, mutant_object, scratch):
-    commands = subprocess.check_output(["ninja", "-C", build, "-t", "commands", "simulation_test"], text=True)
+def link_mutant(build, mutant_object, scratch, program):
+    commands = subprocess.check_output(["ninja", "-C", build, "-t", "commands", program], text=True)
     link = next(part for part in commands.splitlines()[-1].split("&&") if " -o " in part)
-    command = with_output(link, scratch / "simulation_test")
+    command = with_output(link, scratch / program)
     command.insert(command.index("-o"), str(mutant_object))
     subprocess.run(command, cwd=build, check=True)
-    return scratch / "simulation_test"
+    return scratch / program
 
 
 def find_violation(program, seeds):
@@ -88,6 +88,13 @@ def find_violation(program, seeds):
         found = next((line.strip() for line in process.stdout if " violates " in line and LIVENESS not in line), None)
         process.kill()
     return found
+
+
+def find_broken_rule(program: Path) -> str | None:
+    """Returns the first report of the sample of small clusters, or None."""
+    environment = {key: value for key, value in os.environ.items() if key != "CORDWOOD_LONG"}
+    output = subprocess.run([program], env=environment, capture_output=True, text=True, check=False).stdout
+    return next((line for line in output.splitlines() if line.startswith("broken rule")), None)
 
 
 def seeds_for(patch: Path, source: Path) -> str:
@@ -111,11 +118,14 @@ def main():
         if not os.environ.get("CORDWOOD_LONG"):
             print(f"{patch.stem}: applies")
             continue
-        seeds = seeds_for(patch, source)
         with tempfile.TemporaryDirectory() as directory:
             scratch = Path(directory)
-            found = find_violation(link_mutant(build, compile_mutant(build, source, text, scratch), scratch), seeds)
-        print(f"{patch.stem}: {found or f'NOT FOUND by seeds {seeds}'}", flush=True)
+            mutant = compile_mutant(build, source, text, scratch)
+            if source.parent.name == "plan":
+                found = find_broken_rule(link_mutant(build, mutant, scratch, "small_clusters_test"))
+            else:
+                found = find_violation(link_mutant(build, mutant, scratch, "simulation_test"), seeds_for(patch, source))
+        print(f"{patch.stem}: {found or 'NOT FOUND'}", flush=True)
         missed += found is None
     return 1 if missed else 0
 

@@ -12,6 +12,7 @@
 #include "storage/health/log_integrity.h"
 #include "storage/health/replica_health.h"
 #include "storage/log/tiering/log_tiering.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::offline {
 
@@ -150,7 +151,8 @@ bool DiskFaults::peers_account_for_deleted_records(const Target& target) {
   for (const NodeId other : world_.cluster.brokers()) {
     if (other == target.node) continue;
     const Target peer = target_on(other, target.partition);
-    const auto starts = storage::read_offset_checkpoint(peer.disk, "/data/log-start-offset-checkpoint");
+    auto starts = storage::read_offset_checkpoint(peer.disk, "/data/log-start-offset-checkpoint");
+    if (starts) storage::correct_log_start(peer.disk, "/data", target.partition, *starts);
     if (starts && starts->contains(target.partition)) reached = std::max(reached, starts->at(target.partition));
     for (const StoredSegment& segment : peer.files.segments) {
       for (const StoredBatch& batch : segment.batches) ranges.emplace(batch.base_offset, batch.next_offset);

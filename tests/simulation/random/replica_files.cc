@@ -28,9 +28,9 @@ std::vector<StoredBatch> find_batches(BytesView file) {
   return batches;
 }
 
-ReplicaFiles ReplicaFiles::read(io::FileSystem& disk, const TopicPartition& partition) {
+ReplicaFiles ReplicaFiles::read(io::FileSystem& disk, const TopicPartition& partition, const io::Path& log_dir) {
   using storage::SegmentFileKind;
-  ReplicaFiles files{.directory = "/data/" + partition.to_string()};
+  ReplicaFiles files{.directory = io::join(log_dir, partition.to_string())};
   const Result<std::vector<io::DirectoryEntry>> entries = disk.list(files.directory);
   if (!entries) return files;
   for (const io::DirectoryEntry& entry : *entries) {

@@ -40,7 +40,7 @@ struct ReplicaFiles {
   bool is_being_swapped = false;           // by a repair or by the cleaner
 
   // A missing directory reads as an empty one.
-  static ReplicaFiles read(io::FileSystem& disk, const TopicPartition& partition);
+  static ReplicaFiles read(io::FileSystem& disk, const TopicPartition& partition, const io::Path& log_dir = "/data");
 
   bool holds(const StoredBatch& batch) const;
   // Whether the files hold nothing but valid batches from `start` to `end`, with gaps only if they are compacted.

@@ -72,7 +72,7 @@ Result<void> read_held_log(storage::HeldLog& log, Offset from, ByteVector& batch
   into.high_watermark =
       std::max(log.checkpoints().high_watermark, health.may_diverge ? Offset{0} : health.committed_end).value;
   into.log_start_offset = start.value;
-  if (read.hole_end && from < end) {
+  if (read.hole_end && (from < end || !read.batches.empty())) {
     into.error_code = ErrorCode::CORRUPT_MESSAGE;
     into.last_stable_offset = read.hole_end->value;
   }

@@ -15,7 +15,8 @@ namespace cordwood::broker {
 // Each returns false, and leaves the exchange alone, unless the request has the replica id of a repair and names a
 // single partition whose log is held. They respond from the I/O pool.
 
-// An offset in a hole gets CORRUPT_MESSAGE, with the end of the hole as the last stable offset.
+// An offset in a hole gets CORRUPT_MESSAGE, with the end of the hole as the last stable offset. The response
+// has records all the same if the hole has a batch there that only lacks a neighbour to confirm its offset.
 bool fetch_from_held_replica(const ServiceEnvironment& env, storage::LogManager& logs, Exchange& exchange,
                              const protocol::FetchRequest& request, std::int32_t replica_id);
 // Serves the earliest and the latest offset only.

@@ -15,6 +15,8 @@ constexpr std::size_t kMaxRunningRepairs = 16;
 constexpr DurationMs kMaxRepairPause{1'000};
 // When a whole cluster starts, it is normal that the other replicas are not running yet.
 constexpr DurationMs kQuietRepairWait{5'000};
+// With unclean elections, a repair waits this long for peers that are starting, or are behind with their metadata.
+constexpr DurationMs kUncleanRepairWait{2'000};
 
 }  // namespace
 
@@ -33,7 +35,7 @@ LogRepairer::LogRepairer(const RepairContext& context, RepairBoard& board, std::
       board_(board),
       on_released_(std::move(on_released)),
       loop_(std::move(loop)),
-      client_(context.config, *loop_, context.remote_tier) {}
+      client_(context.config, *context.environment.clock, *loop_, context.remote_tier) {}
 
 LogRepairer::~LogRepairer() {
   loop_->stop();
@@ -56,26 +58,31 @@ void LogRepairer::enqueue(const TopicPartition& partition) {
   if (found == jobs_.end() || found->second.is_running || found->second.is_queued) return;
   if (const std::optional<TimerId> timer = std::exchange(found->second.timer, std::nullopt)) loop_->cancel(*timer);
   found->second.is_queued = true;
-  queue_.push_back(partition);
-  loop_->post([this] { run_queued(); });
+  const std::shared_ptr<const metadata::Image> image = context_.image();
+  const metadata::PartitionState* const state = image->partition(partition);
+  const std::size_t lane = state != nullptr && is_led_by_other(*state, context_.config.node_id) ? 1 : 0;
+  found->second.lane = lane;
+  lanes_.at(lane).queue.push_back(partition);
+  loop_->post([this, lane] { run_queued(lane); });
 }
 
-void LogRepairer::run_queued() {
+void LogRepairer::run_queued(std::size_t lane) {
   if (jobs_.empty()) client_.disconnect();
-  if (queue_.empty() || running_ == kMaxRunningRepairs) return;
-  const TopicPartition partition = std::move(queue_.front());
-  queue_.pop_front();
+  auto& [queue, running] = lanes_.at(lane);
+  if (queue.empty() || running == kMaxRunningRepairs) return;
+  const TopicPartition partition = std::move(queue.front());
+  queue.pop_front();
   Job& job = jobs_.at(partition);
   job.is_queued = false;
   job.is_running = true;
-  ++running_;
+  ++running;
   run(partition);
 }
 
 void LogRepairer::end_round(const TopicPartition& partition, Next next) {
-  --running_;
-  loop_->post([this] { run_queued(); });
   Job& job = jobs_.at(partition);
+  --lanes_.at(job.lane).running;
+  loop_->post([this, lane = job.lane] { run_queued(lane); });
   job.is_running = false;
   if (next == Next::done) on_released_(partition);
   if (std::exchange(job.was_woken, false) || next == Next::again) return enqueue(partition);
@@ -107,7 +114,8 @@ void LogRepairer::run(const TopicPartition& partition) {
 Result<void> LogRepairer::choose_step(const Round& round) {
   Job& job = jobs_.at(round.partition);
   const storage::ReplicaHealth health = round.log->health();
-  const LeaderEpoch epoch{round.state.leader_epoch};
+  // A guarded load rejects a few logs that the plan accepts. They are then loaded as by Kafka, and any cut is saved.
+  const auto epoch = job.fruitless_releases < 3 ? std::optional(LeaderEpoch{round.state.leader_epoch}) : std::nullopt;
   if (round.state.replicas.size() == 1) return release(round, std::nullopt);
 
   const bool must_wait = awaits_next_epoch(round.state, context_.config.node_id, job.history);
@@ -117,23 +125,14 @@ Result<void> LogRepairer::choose_step(const Round& round) {
   };
   if (health.is_stale && !health.has_holes()) {
     if (must_wait) return pause();
-    const auto wait = [this, round](const RepairStep& step) {
-      if (step.has_leader || !step.has_heard_all()) {
-        return step.done(RepairOutcome{RepairOutcome::Kind::must_wait, "no other replica can be read to its end"});
-      }
-      if (round.log->health().has_holes()) return step.done(RepairOutcome());
-      // No replica has more, so this one has missed nothing.
-      if (const Result<void> released = release(round, std::nullopt); !released) step.done(released.error());
-    };
-    ask_peers(round, [wait](RepairStep step) { refill_log(std::move(step), wait); });
+    attempt(round, std::nullopt);
     return {};
   }
   if (health.needs_repair()) {
-    std::optional<storage::Hole> hole = TRY(round.log->next_hole());
-    // Recovery rejects a few batches that a survey accepts. It then cuts the log as on a single node.
+    const std::optional<storage::Hole> hole = TRY(round.log->next_hole());
     if (!hole && (must_wait || health.is_stale)) return pause();
-    if (!hole) return release(round, job.fruitless_releases < 3 ? std::optional(epoch) : std::nullopt);
-    repair_hole(round, std::move(*hole));
+    if (!hole) return release(round, epoch);
+    attempt(round, hole);
     return {};
   }
   const ShortVerdict verdict =
@@ -142,72 +141,70 @@ Result<void> LogRepairer::choose_step(const Round& round) {
     // The controller waits for the members of the ELR anyway.
     const bool is_blocked =
         is_last_resort(round.state, context_.config.node_id) && !round.state.eligible_leader_replicas.empty();
-    if (is_blocked && !health.has_evidence()) job.stuck_since.reset();
-    ask_peers(round, complete_log);
+    if (is_blocked && !health.has_evidence() && !job.history.allows_unclean_election) job.stuck_since.reset();
+    attempt(round, std::nullopt);
     return {};
   }
   return verdict == ShortVerdict::wait || must_wait ? pause() : release(round, epoch);
 }
 
-void LogRepairer::repair_hole(const Round& round, storage::Hole hole) {
-  const storage::HeldLog::Checkpoints checkpoints = round.log->checkpoints();
-  const Offset known_end = std::max(checkpoints.recovery_point, checkpoints.high_watermark);
-  // The last batch may follow a gap that all replicas have. A later epoch would show that the logs have diverged.
-  if (!hole.to && hole.doubtful_end > hole.from && hole.doubtful_end <= known_end) {
-    hole.to = hole.doubtful_end;
-    hole.epoch_after = std::ranges::max(hole.first_doubtful, {}, &storage::BatchInfo::leader_epoch).leader_epoch;
-  }
-  if (!hole.to && !hole.whole_until) return on_outcome(round, cut_at_hole(*context_.environment.fs, *round.log, hole));
-  const auto replace = [hole](RepairStep step) {
-    if (step.tiered && hole.precedes_segments) return repair_tiered_head(std::move(step), hole);
-    return hole.to ? fill_hole(std::move(step), hole) : step.done(cut_at_hole(step.fs, *step.log, hole));
+storage::recovery::Facts LogRepairer::facts_of_partition(const Round& round) const {
+  const Job& job = jobs_.at(round.partition);
+  const auto has_waited = [&](DurationMs duration) {
+    return job.stuck_since && context_.environment.clock->monotonic() - *job.stuck_since >= to_ns(duration);
   };
-  if (!hole.whole_until) return ask_peers(round, replace);
-  ask_peers(round, [hole, replace](RepairStep step) { confirm_epochs(std::move(step), hole, replace); });
+  const bool has_leader = is_led_by_other(round.state, context_.config.node_id);
+  return {.leader_epoch = round.state.leader_epoch,
+          .has_leader = has_leader,
+          .must_lead = counts_as_complete(round.state, context_.config.node_id),
+          .led_alone = !job.history.served_in_epoch && context_.led_alone && context_.led_alone(round.partition),
+          .is_compacted = round.config.cleanup_compact,
+          .accepts_loss = job.history.accepts_loss ||
+                          (job.history.allows_unclean_election && !has_leader && has_waited(kUncleanRepairWait)),
+          .has_waited = has_waited(context_.config.broker_session_timeout_ms)};
 }
 
-// Kafka would elect such a replica at once, so it waits no longer than the controller waits for a silent broker.
-bool LogRepairer::is_within_grace(const Job& job) const {
-  const DurationNs grace = to_ns(context_.config.broker_session_timeout_ms);
-  return !job.stuck_since || context_.environment.clock->monotonic() - *job.stuck_since < grace;
-}
-
-void LogRepairer::ask_peers(const Round& round, std::function<void(RepairStep)> step) {
+void LogRepairer::attempt(const Round& round, const std::optional<storage::Hole>& hole) {
   std::optional<remote_log::TopicIdPartition> tiered;
   if (round.log->is_tiered()) tiered = {round.image->topic(round.partition.topic)->id, round.partition};
-  const PeerClient::Tiering tiering = tiered ? PeerClient::Tiering::on : PeerClient::Tiering::off;
-  client_.survey(
-      *round.image, round.partition, tiering, [this, round, tiered, step = std::move(step)](PeerSurvey peers) {
-        step({.fs = *context_.environment.fs,
-              .client = client_,
-              .log = round.log,
-              .peers = std::move(peers),
-              .has_leader = is_led_by_other(round.state, context_.config.node_id),
-              .is_compacted = round.config.cleanup_compact,
-              .accepts_loss = jobs_.at(round.partition).history.accepts_loss,
-              .is_impatient = !round.log->health().has_evidence() && !is_within_grace(jobs_.at(round.partition)),
-              .counts_as_complete = counts_as_complete(round.state, context_.config.node_id),
-              .tiered = tiered,
-              .done = [this, round](const Result<RepairOutcome>& outcome) { on_outcome(round, outcome); }});
-      });
+  const auto begin = [this, round, hole, tiered](PeerSurvey peers) {
+    RepairStep step{.client = client_,
+                    .log = round.log,
+                    .peers = std::move(peers),
+                    .facts = facts_of_partition(round),
+                    .hole = hole,
+                    .tiered = tiered,
+                    .follows_failed_read = jobs_.at(round.partition).has_failed_read,
+                    .done = [this, round](const Result<RepairOutcome>& outcome) { on_outcome(round, outcome); }};
+    for (PeerReplica& peer : step.peers.replicas) {
+      if (step.facts.has_leader && context_.quotas != nullptr) peer.quota = &context_.quotas->follower();
+    }
+    tiered&& hole && hole->precedes_segments ? repair_tiered_head(std::move(step)) : attempt_repair(std::move(step));
+  };
+  // No peer can say anything about corrupt bytes at the end of our log.
+  if (hole && !hole->to && !hole->whole_until) return begin({});
+  client_.survey(*round.image, round.partition, tiered ? PeerClient::Tiering::on : PeerClient::Tiering::off, begin);
 }
 
 Result<void> LogRepairer::release(const Round& round, std::optional<LeaderEpoch> guard_epoch) {
   TRY(context_.logs.held_logs().release(*round.log, round.config, guard_epoch));
-  ++jobs_.at(round.partition).fruitless_releases;
-  end_round(round.partition, context_.logs.held_logs().find(round.partition) ? Next::again : Next::done);
+  const bool is_held = context_.logs.held_logs().find(round.partition) != nullptr;
+  int& fruitless_releases = jobs_.at(round.partition).fruitless_releases;
+  fruitless_releases = is_held ? fruitless_releases + 1 : 0;
+  end_round(round.partition, is_held ? Next::again : Next::done);
   return {};
 }
 
 void LogRepairer::on_outcome(const Round& round, const Result<RepairOutcome>& outcome) {
   Logger& logger = *context_.environment.logger;
+  // What was staged and not committed may be what has filled the disk.
+  round.log->discard().has_value();
+  jobs_.at(round.partition).has_failed_read = outcome && outcome->has_failed_read;
   if (!outcome) {
     const Error& error = outcome.error();
     if (error.code == Errc::io && !storage::is_shortage(error)) {
       context_.logs.mark_offline(io::Path(io::parent_of(round.log->directory())), error);
     }
-    // What was staged may be what has filled the disk.
-    round.log->discard().has_value();
     if (!round.log->is_abandoned()) report_problem(round, ReplicaCondition::waiting, error.message());
     return end_round(round.partition, Next::after_pause);
   }
@@ -225,7 +222,9 @@ void LogRepairer::on_outcome(const Round& round, const Result<RepairOutcome>& ou
   }
   board_.set_progress(round.partition, ReplicaCondition::repairing, {});
   Job& job = jobs_.at(round.partition);
-  job = {.history = job.history, .is_running = true};
+  const int fruitless_releases =
+      outcome->text.empty() && !round.log->health().needs_repair() ? job.fruitless_releases : 0;
+  job = {.history = job.history, .is_running = true, .lane = job.lane, .fruitless_releases = fruitless_releases};
   end_round(round.partition, Next::again);
 }
 

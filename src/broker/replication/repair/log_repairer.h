@@ -4,6 +4,7 @@
 // Thread safety: the public methods are safe for all threads.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -33,6 +34,9 @@ struct RepairContext {
   std::function<std::shared_ptr<const metadata::Image>()> image;
   PartitionTable::ConfigOf config_of;
   RemoteTier* remote_tier = nullptr;  // null unless remote storage is configured
+  ReplicationQuotas* quotas = nullptr;
+  // See storage::recovery::Facts::led_alone. It is called on the repair loop, and may be empty.
+  std::function<bool(const TopicPartition&)> led_alone;
 };
 
 class LogRepairer {
@@ -53,19 +57,25 @@ class LogRepairer {
     bool was_woken = false;  // while it ran
     std::optional<TimerId> timer;
     int failures = 0;
+    bool has_failed_read = false;  // in the last attempt
+    std::size_t lane = 0;
     int fruitless_releases = 0;  // after which the load held the log again, although nothing had changed
     std::optional<MonotonicNs> stuck_since;
     std::string logged_problem;
   };
+  // Partitions without a leader have a lane of their own, so that they do not wait for throttled copies.
+  struct Lane {
+    std::deque<TopicPartition> queue;
+    std::size_t running = 0;
+  };
   struct Round;
 
   void enqueue(const TopicPartition& partition);
-  void run_queued();
+  void run_queued(std::size_t lane);
   void run(const TopicPartition& partition);
   Result<void> choose_step(const Round& round);
-  void repair_hole(const Round& round, storage::Hole hole);
-  bool is_within_grace(const Job& job) const;
-  void ask_peers(const Round& round, std::function<void(RepairStep)> step);
+  void attempt(const Round& round, const std::optional<storage::Hole>& hole);
+  storage::recovery::Facts facts_of_partition(const Round& round) const;
   Result<void> release(const Round& round, std::optional<LeaderEpoch> guard_epoch);
   void on_outcome(const Round& round, const Result<RepairOutcome>& outcome);
   void report_problem(const Round& round, ReplicaCondition condition, const std::string& problem,
@@ -79,8 +89,7 @@ class LogRepairer {
   const std::unique_ptr<protocol::ClientLoop> loop_;
   PeerClient client_;
   std::map<TopicPartition, Job> jobs_;
-  std::deque<TopicPartition> queue_;
-  std::size_t running_ = 0;
+  std::array<Lane, 2> lanes_;
 };
 
 }  // namespace cordwood::broker

@@ -24,6 +24,7 @@ constexpr std::int16_t kPeerFetchVersion = 13;
 constexpr std::int16_t kPeerListOffsetsVersion = 7;
 constexpr std::int32_t kPeerDebuggingReplica = -2;
 constexpr std::int32_t kPeerFetchBytes = MiB;
+constexpr DurationMs kThrottledRepairPause{100};
 
 Error peer_error(ErrorCode error) {
   return {Errc::io, fmt::format("it responds with {}", describe_node_error(error))};
@@ -47,14 +48,12 @@ Result<PeerBatches> peer_batches_in(protocol::Reply<protocol::FetchResponse> rep
   const protocol::FetchResponse::Partition& partition = response.responses.front().partitions.front();
   PeerBatches read{
       .next = next(from), .high_watermark = Offset{partition.high_watermark}, .owner = std::move(reply.frame)};
-  if (partition.error_code == ErrorCode::CORRUPT_MESSAGE) {
-    // A held replica names the end of its hole in this field.
-    read.next = std::max(read.next, Offset{partition.last_stable_offset});
-    return read;
-  }
-  if (partition.error_code != ErrorCode::NONE) return peer_error(partition.error_code);
+  read.is_unconfirmed = partition.error_code == ErrorCode::CORRUPT_MESSAGE;
+  if (partition.error_code != ErrorCode::NONE && !read.is_unconfirmed) return peer_error(partition.error_code);
+  // A held replica names the end of its hole in this field.
+  if (read.is_unconfirmed) read.next = std::max(read.next, Offset{partition.last_stable_offset});
   const BytesView records = partition.records ? partition.records->bytes : BytesView();
-  read.is_at_end = records.empty();
+  read.is_at_end = records.empty() && !read.is_unconfirmed;
   read.valid = storage::split_replicated_batches(records);
   if (!read.valid.batches.empty() && read.valid.batches.front().info.last_offset < from) read.valid.keep_first(0);
   return read;
@@ -146,7 +145,6 @@ void PeerClient::find_last_batch(PeerReplica peer, TipSearch search, std::functi
     if (read->is_at_end) {
       search.high = from;
     } else if (read->valid.batches.empty()) {
-      peer.has_corrupt_tip = peer.local_start < peer.tip.end;
       return done(with_remote_tip(peer));
     } else {
       // Later batches may have been appended since the end was listed.
@@ -189,7 +187,15 @@ void PeerClient::list_offset(const PeerReplica& peer, std::int64_t timestamp,
 
 void PeerClient::read(const PeerReplica& peer, Offset from, std::function<void(Result<PeerBatches>)> done) {
   if (peer.remote_history) return read_remote(peer, from, std::move(done));
-  request_batches(peer, from, [from, done = std::move(done)](Result<PeerBatches> read) {
+  if (peer.quota != nullptr && peer.quota->is_throttled(peer.partition) && peer.quota->is_exceeded()) {
+    loop_.schedule(clock_.monotonic() + to_ns(kThrottledRepairPause),
+                   [this, peer, from, done] { read(peer, from, done); });
+    return;
+  }
+  request_batches(peer, from, [peer, from, done = std::move(done)](Result<PeerBatches> read) {
+    if (read && peer.quota != nullptr && peer.quota->is_throttled(peer.partition)) {
+      peer.quota->record({std::ssize(read->valid.bytes)});
+    }
     if (read && read->is_at_end) return done(Error{Errc::io, fmt::format("it sent no records at offset {}", from)});
     done(std::move(read));
   });

@@ -15,6 +15,7 @@
 #include "base/uuid.h"
 #include "broker/config.h"
 #include "broker/metadata/image.h"
+#include "broker/replication/leader/replication_quotas.h"
 #include "broker/replication/remote_tier.h"
 #include "protocol/client_connection.h"
 #include "storage/repair/held_log.h"
@@ -32,9 +33,9 @@ struct PeerReplica {
   bool is_leader = false;
   Offset log_start;
   Offset high_watermark;
-  storage::LogTip tip;
-  bool has_corrupt_tip = false;  // its epoch is then unknown
-  bool has_diverged = false;     // from the committed log; see mark_diverged_logs()
+  storage::LogTip tip;  // Its epoch is -1 if the last batch is corrupt.
+  // Set if the replication throttle applies. It never does to a repair that the partition is waiting for.
+  ReplicationQuota* quota = nullptr;
   // It has the records from its log start up to this offset, but serves none of them: they are in remote storage.
   Offset local_start;
   std::optional<LeaderEpoch> local_start_epoch;
@@ -49,8 +50,8 @@ struct PeerReplica {
 };
 
 struct PeerSurvey {
-  std::vector<PeerReplica> replicas;  // those that responded: the leader first, and then the best log
-  std::string silence;                // why one did not; empty if all did
+  std::vector<PeerReplica> replicas;   // those that responded: the leader first, and then the best log
+  std::optional<std::string> silence;  // set if one did not, and says why
 
   const PeerReplica* leader() const {
     return !replicas.empty() && replicas.front().is_leader ? replicas.data() : nullptr;
@@ -63,6 +64,7 @@ struct PeerBatches {
   Offset high_watermark;
   std::shared_ptr<const void> owner;  // of the bytes
   bool is_at_end = false;             // the peer has no batch from that offset on
+  bool is_unconfirmed = false;        // the batch lies in a hole there, because no neighbour confirms its offset
 };
 
 class PeerClient {
@@ -70,8 +72,8 @@ class PeerClient {
   enum class Tiering : std::uint8_t { off, on };
 
   // All must outlive this object. `tier` may be null.
-  PeerClient(const Config& config, protocol::ClientLoop& loop, RemoteTier* tier)
-      : config_(config), loop_(loop), remote_(tier, loop) {}
+  PeerClient(const Config& config, const Clock& clock, protocol::ClientLoop& loop, RemoteTier* tier)
+      : config_(config), clock_(clock), loop_(loop), remote_(tier, loop) {}
 
   // Asks all other replicas of the partition where their logs start and end. `done` may run before this returns.
   void survey(const metadata::Image& image, const TopicPartition& partition, Tiering tiering,
@@ -114,6 +116,7 @@ class PeerClient {
   DurationMs timeout() const;
 
   const Config& config_;
+  const Clock& clock_;
   protocol::ClientLoop& loop_;
   RemoteCalls remote_;
   std::map<protocol::NodeAddress, std::unique_ptr<protocol::ClientConnection>> connections_;

@@ -47,8 +47,10 @@ ShortVerdict decide_short_replica(const metadata::PartitionState& state, NodeId 
     const bool is_known_to_be_out = history.has_left_isr || is_recorded_as_lost(state, node) || !can_step_down;
     return is_known_to_be_out ? ShortVerdict::follow : ShortVerdict::wait;
   }
-  // It stays reported as lost, so that an unclean election picks another replica.
-  if (!counts_as_complete(state, node) && !history.accepts_loss) return ShortVerdict::follow;
+  // It stays reported as lost, so that an unclean election by request picks another replica.
+  const bool may_be_elected =
+      counts_as_complete(state, node) || history.accepts_loss || history.allows_unclean_election;
+  if (!may_be_elected) return ShortVerdict::follow;
   return awaits_next_epoch(state, node, history) ? ShortVerdict::wait : ShortVerdict::compare;
 }
 

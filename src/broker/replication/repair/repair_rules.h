@@ -34,7 +34,8 @@ struct ShortHistory {
   bool has_left_isr = false;  // it was seen outside the ISR after its fault
   // It has fetched all committed records since then. A leader may add it to the ISR for a fetch from before the fault.
   bool has_caught_up = false;
-  bool accepts_loss = false;  // the operator has said so
+  bool accepts_loss = false;             // the operator has said so
+  bool allows_unclean_election = false;  // by the setting of its topic
 };
 
 enum class ShortVerdict : std::uint8_t {

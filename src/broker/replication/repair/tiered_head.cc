@@ -31,23 +31,26 @@ void leave_head_missing(const RepairStep& step, RepairOutcome outcome) {
 
 // The recovery of the new first segment starts from the producer state before it.
 void refill_head(RepairStep step, const storage::Hole& hole, const remote_log::LogHistory& history) {
+  step.hole = hole;
   const Offset log_start = step.log->checkpoints().log_start;
   const Offset last_remote = hole.from - OffsetDelta{1};
   const std::optional<LeaderEpoch> epoch = history.epoch_of(last_remote);
-  if (hole.from <= log_start || !epoch) return fill_hole(std::move(step), hole);
+  if (hole.from <= log_start || !epoch) return attempt_repair(std::move(step));
   const Result<Offset> copied_end = step.client.copied_end(*step.tiered, history, last_remote);
   if (!copied_end) return wait_for_head(step, hole.from, copied_end.error().message());
-  if (*copied_end < hole.from) return fill_hole(std::move(step), hole);
-  step.client.find_remote_start(*step.tiered, hole.from, *epoch, log_start, [step, hole](Result<RemoteStart> start) {
-    if (start) return fill_head(step, hole, std::move(start->prefix.producer_snapshot));
-    if (step.accepts_loss) return fill_hole(step, hole);
-    wait_for_head(step, hole.from, "remote storage cannot be read: " + start.error().message());
-  });
+  if (*copied_end < hole.from) return attempt_repair(std::move(step));
+  step.client.find_remote_start(
+      *step.tiered, hole.from, *epoch, log_start, [step, hole](Result<RemoteStart> start) mutable {
+        if (start) step.producer_snapshot = std::move(start->prefix.producer_snapshot);
+        if (start || step.facts.accepts_loss) return attempt_repair(step);
+        wait_for_head(step, hole.from, "remote storage cannot be read: " + start.error().message());
+      });
 }
 
 }  // namespace
 
-void repair_tiered_head(RepairStep step, const storage::Hole& hole) {
+void repair_tiered_head(RepairStep step) {
+  const storage::Hole hole = *step.hole;
   const Offset first_segment = *hole.to;
   if (const PeerReplica* const leader = step.peers.leader()) {
     step.log->advance_log_start(std::min(leader->log_start, first_segment));
@@ -59,7 +62,9 @@ void repair_tiered_head(RepairStep step, const storage::Hole& hole) {
   if (*missing >= first_segment) return leave_head_missing(step, {});
 
   const Offset available = first_offset_on_a_peer(step.peers, *missing);
-  if (available > *missing && !step.has_heard_all()) return wait_for_head(step, *missing, step.peers.silence);
+  if (available > *missing && step.peers.silence && !step.facts.accepts_loss) {
+    return wait_for_head(step, *missing, *step.peers.silence);
+  }
   const Result<Offset> from = step.client.copied_end(*step.tiered, history, std::min(available, first_segment));
   if (!from) return wait_for_head(step, *missing, from.error().message());
   if (*from < first_segment) {

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/cpus.h"
+#include "storage/check/lone_recovery.h"
 #include "storage/health/log_integrity.h"
 #include "storage/manager/held_logs.h"
 #include "storage/manager/loading/pending_log_files.h"
@@ -225,6 +226,7 @@ Result<std::optional<RegisteredLog>> LogLoadScheduler::open_unless_stray(Pending
   if (callbacks_.config_of) options.config = callbacks_.config_of(pending.partition.topic);
   options.producer = deps_.producers.current();
   options.watch = &watch;
+  options.recover_alone = recover_alone;
   if (hooks_.delete_file) options.delete_later = &hooks_.delete_file;
   if (callbacks_.replicated_epoch) return std::optional<RegisteredLog>(TRY(open_replica(pending, options)));
   return std::optional<RegisteredLog>(TRY(open_pending_log(env_, pending, options)));
@@ -245,11 +247,12 @@ Result<RegisteredLog> LogLoadScheduler::open_replica(PendingLog& pending, OpenOp
     entry.log->integrity().set_health(health);
     return entry;
   }
-  LoadGuard guard(*env_.fs, pending.path(), {*epoch, deps_.held->cleaned_below(pending)},
+  LoadGuard guard(*env_.fs, pending.path(),
+                  {*epoch, deps_.held->cleaned_below(pending), false, pending.recovery_point.value_or(Offset{0})},
                   options.config.cleanup_compact, health);
   options.guard = &guard;
+  options.recover_alone = nullptr;
   guard.note_config(options.config);
-  TRY(guard.check_clean_segments());
   Result<RegisteredLog> entry = guard.health().needs_repair()
                                     ? guard.check_unopened(pending.log_start.value_or(Offset{0})).error()
                                     : open_pending_log(env_, pending, options);
@@ -280,6 +283,9 @@ bool LogLoadScheduler::commit(const PendingLogPtr& pending, const std::optional<
 void LogLoadScheduler::give_up(PendingLog& pending, const Error& why) {
   if (why.code == Errc::io || why.code == Errc::no_space) {
     deps_.directories.mark_offline(pending.directory, why);
+  } else if (why.code == Errc::locked && callbacks_.loaded_late) {
+    // It waits for the operator, and the broker serves the other logs.
+    env_.logger->error("{} is offline, and no record is deleted: {}", pending.partition.to_string(), why.what);
   } else if (!deps_.directories.is_offline(pending.directory)) {
     {
       const MutexLock lock(mu_);

@@ -1,4 +1,4 @@
-// offline/check/partition_repair.h — one partition directory mended: the plan, as a value, and carrying it out.
+// storage/check/partition_repair.h — one partition directory mended: the plan, as a value, and carrying it out.
 //
 // Batches that can be read keep their bytes and offsets (storage/check/salvage.h has the choice); everything else in the directory
 // is made anew from them by the broker's own code. The order is that of what must not be lost: copies of all that changes are
@@ -7,6 +7,7 @@
 // One thread per directory.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -19,13 +20,13 @@
 #include "storage/check/salvage.h"
 #include "storage/log/partition_log.h"
 
-namespace cordwood::offline {
+namespace cordwood::storage {
 
 struct PartitionRepair {
   TopicPartition partition;
   io::Path directory;
-  storage::PartitionCheck check;
-  storage::Salvage salvage;
+  PartitionCheck check;
+  Salvage salvage;
   // Files that leave the directory; all but .log files are made anew where the log needs them. Names, ascending.
   std::vector<std::string> set_aside;
   std::vector<std::string> made_anew;
@@ -42,25 +43,29 @@ struct PartitionRepair {
 
 // What the files are like and what is to be done. Changes nothing. Errors: io, not_found.
 Result<PartitionRepair> plan_repair(io::FileSystem& fs, const io::Path& directory, const TopicPartition& partition,
-                                    const storage::CheckContext& context);
+                                    const CheckContext& context);
 
 struct RepairSettings {
-  storage::LogEnvironment environment;
-  storage::LogConfig config;
+  LogEnvironment environment;
+  LogConfig config;
   Offset log_start;                 // as its checkpoint has it
   std::optional<Uuid> topic_id;     // of the metadata, for a partition.metadata that cannot be read
-  std::optional<io::Path> quarantine;  // a directory for this partition's originals, made here; absent: they are copies
+  // Durably copies files of the directory before they change, into a subfolder if one is named. It may be empty.
+  std::function<Result<void>(std::string_view subfolder, const std::vector<std::string>& names)> quarantine;
   // What is known of the epochs of a tiered log. The local batches cannot show those of its remote records.
-  std::vector<storage::EpochEntry> earlier_epochs = {};
+  std::vector<EpochEntry> earlier_epochs = {};
 };
 
 struct Repaired {
   Offset log_start;
   Offset log_end;
-  storage::PartitionCheck check;  // of what is there now
+  PartitionCheck check;  // of what is there now
 };
 
 // Errors: io, no_space. An error before the first rename leaves the directory as it was.
 Result<Repaired> carry_out(const PartitionRepair& plan, const RepairSettings& settings);
 
-}  // namespace cordwood::offline
+// Writes the bytes [start, end) of `from` into `to`, from position `at` on. Errors: io, no_space.
+Result<void> append_range(const io::File& from, FilePosition start, FilePosition end, io::File& to, FilePosition at);
+
+}  // namespace cordwood::storage
