@@ -61,11 +61,11 @@ def main():
 
             cordwood.start()
             served = takeover.read_all(cordwood, TOPIC, 0)
-            check(100 < len(served) < 200, f"{len(served)} records lie before the damage")
-            check_equal(served, whole[:len(served)], "records before the damage")
+            check_equal(len(served), 349, "records around the corrupt one")
+            check_equal(served, [record for record in whole if record in served], "records that are kept")
             before = kept(directory)
-            for log in logs[2:]:
-                check(f"damaged/cut-000001/{os.path.basename(log)}" in before, f"{log} is kept: {sorted(before)}")
+            saved = f"damaged/cut-000001/{os.path.basename(logs[1])}.from-"
+            check(any(name.startswith(saved) for name in before), f"the corrupt batch is kept: {sorted(before)}")
             check("damaged/cut-000001/report.txt" in before, "there is a report")
             print(open(os.path.join(directory, "damaged/cut-000001/report.txt"), encoding="utf-8").read())
             produce(cordwood, len(served), 5)

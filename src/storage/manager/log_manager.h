@@ -109,6 +109,8 @@ class LogManager {
     // Only for a cluster member. Returns the partition's leader epoch if it has other replicas. The load of such a log
     // removes no readable batch, and holds the log for repair instead (held_logs.h).
     std::function<std::optional<LeaderEpoch>(const TopicPartition&)> replicated_epoch = nullptr;
+    // Whether recovery ends a log without other replicas at its first corrupt batch, as Kafka does. It saves the rest.
+    bool cuts_like_kafka = false;
   };
   // Opens the logs of all directories; deletes .kafka_cleanshutdown first. Returns when all are open or, with `grace`
   // over, when those are that need no recovery: the others follow, each as soon as it is ready.

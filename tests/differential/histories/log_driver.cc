@@ -185,6 +185,7 @@ class Driver {
     const auto opened = [&]() -> Result<void> {
       manager_ = TRY(LogManager::open({&fs_, &clock_, &random_, &*logger_}, options));
       LogManager::LoadCallbacks callbacks;
+      callbacks.cuts_like_kafka = true;
       callbacks.config_of = [this](const std::string&) { return config_; };
       TRY(manager_->load(callbacks));
       executor_ = std::make_unique<ManualExecutor>(clock_);

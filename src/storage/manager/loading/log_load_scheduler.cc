@@ -226,7 +226,7 @@ Result<std::optional<RegisteredLog>> LogLoadScheduler::open_unless_stray(Pending
   if (callbacks_.config_of) options.config = callbacks_.config_of(pending.partition.topic);
   options.producer = deps_.producers.current();
   options.watch = &watch;
-  options.recover_alone = recover_alone;
+  if (!callbacks_.cuts_like_kafka) options.recover_alone = recover_alone;
   if (hooks_.delete_file) options.delete_later = &hooks_.delete_file;
   if (callbacks_.replicated_epoch) return std::optional<RegisteredLog>(TRY(open_replica(pending, options)));
   return std::optional<RegisteredLog>(TRY(open_pending_log(env_, pending, options)));
