@@ -19,6 +19,7 @@
 #include "broker/share_state/coordinator.h"
 #include "broker/share_state/state_shard.h"
 #include "broker/transactions/coordinator.h"
+#include "storage/manager/held_logs.h"
 #include "storage/manager/maintenance/log_scrubber.h"
 
 namespace cordwood::broker {
@@ -151,7 +152,13 @@ QuorumStatus View::quorum() const {
 
 RepairStatus View::repair_status() const {
   const ReplicaHealer* const healer = broker_.partitions().healer();
-  return healer != nullptr ? healer->status() : RepairStatus();
+  RepairStatus status = healer != nullptr ? healer->status() : RepairStatus();
+  const storage::HeldLogs::LoneFaults lone = broker_.logs().held_logs().lone_faults();
+  status.losses += lone.losses;
+  for (const auto& [partition, wait] : lone.waits) {
+    status.replicas[partition] = {ReplicaCondition::needs_operator, wait.since, "its log has lost records", wait.problem};
+  }
+  return status;
 }
 
 storage::ScrubStatus View::scrub_status() const { return broker_.logs().scrubber().status(); }

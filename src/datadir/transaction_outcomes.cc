@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -9,7 +10,9 @@
 #include "datadir/indexed_start.h"
 #include "datadir/record_walk.h"
 #include "record/control_record.h"
+#include "storage/health/lost_files.h"
 #include "storage/index/txn_index.h"
+#include "storage/index/txn_index_audit.h"
 #include "storage/segment/segment_file_name.h"
 
 namespace cordwood::offline {
@@ -61,7 +64,10 @@ class TransactionOutcomes::MarkerScan {
   }
 
   Result<void> scan(const Piece& piece) REQUIRES(mu_) {
-    if (segment_ != piece.segment) read_txn_index(piece);
+    if (segment_ != piece.segment) {
+      if (!has_corruption_ && end_offset_ < piece.on_disk().base_offset) pass_gap(piece.on_disk().base_offset);
+      read_txn_index(piece);
+    }
     FilePosition expected = piece.from;
     const auto visit = [&](BytesView entry, const record::EntryInfo& info, FilePosition position) {
       mu_.assert_held();
@@ -75,6 +81,25 @@ class TransactionOutcomes::MarkerScan {
     has_corruption_ = has_corruption_ || !damage.empty();
     if (piece.is_last_of_segment) add_lost_aborts_below(Offset{INT64_MAX});
     return {};
+  }
+
+  // A transaction that has ended in a lost segment must not share the outcome of its producer's next one. Compaction
+  // leaves gaps too, but keeps a marker for as long as its records.
+  void pass_gap(Offset base) REQUIRES(mu_) {
+    if (unended_.empty()) return;
+    const auto snapshot = storage::read_sound_snapshot(fs_, partition_.directory, base);
+    std::set<std::int64_t> unknown = unended_;
+    if (snapshot && *snapshot) {
+      for (const storage::ProducerEntry& producer : **snapshot) {
+        if (producer.current_txn_first_offset.value_or(base) < end_offset_) unknown.erase(producer.producer_id);
+      }
+    } else {
+      std::set<Offset> bases;
+      for (const SegmentOnDisk& segment : partition_.segments) bases.insert(segment.base_offset);
+      const std::vector<storage::LostFile> lost = storage::compare_with_manifest(fs_, partition_.directory, bases);
+      if (std::ranges::count(lost, base, &storage::LostFile::end) == 0) return;
+    }
+    for (const std::int64_t producer_id : unknown) end_run(producer_id, end_offset_, TransactionOutcome::open);
   }
 
   // The index is only consulted for markers that cannot be read, so a missing or corrupt index is not an error.
@@ -94,6 +119,9 @@ class TransactionOutcomes::MarkerScan {
          indexed_aborts_.pop_front()) {
       indexed = indexed_aborts_.front();
     }
+    end_offset_ = next(info.last_offset);
+    if (info.header && info.header->is_transactional() && info.header->record_count > 0)
+      unended_.insert(info.header->producer_id);
     if (!info.header || !info.header->is_control()) return;
     const auto marker = record::read_marker(record::BatchView(entry));
     if (!marker || !*marker) return;
@@ -123,6 +151,7 @@ class TransactionOutcomes::MarkerScan {
   }
 
   void end_run(std::int64_t producer_id, Offset end, TransactionOutcome outcome) REQUIRES(mu_) {
+    unended_.erase(producer_id);
     std::vector<Run>& runs = runs_[producer_id];
     if (!runs.empty() && end <= runs.back().end) return;
     if (!runs.empty() && runs.back().outcome == outcome) {
@@ -142,6 +171,8 @@ class TransactionOutcomes::MarkerScan {
   std::unordered_map<std::int64_t, std::vector<Run>> runs_ GUARDED_BY(mu_);  // by producer id, ascending
   std::optional<std::size_t> segment_ GUARDED_BY(mu_);
   std::deque<storage::AbortedEntry> indexed_aborts_ GUARDED_BY(mu_);  // of `segment_`, not yet reached
+  std::set<std::int64_t> unended_ GUARDED_BY(mu_);  // the producers with records since their last marker
+  Offset end_offset_ GUARDED_BY(mu_);               // of the last batch
   bool has_corruption_ GUARDED_BY(mu_) = false;
   std::optional<Error> error_ GUARDED_BY(mu_);
 };

@@ -356,12 +356,17 @@ def check_statements(name, before, found, after, again):
     """What verify said that a start of Cordwood would do, and what it did."""
     kept = any(file.startswith(f"{name}/damaged/cut-") for file in after)
     still = {line["file"] for line in again if line.get("weight") == "damage"}
+    # A start that keeps the batches after a corrupt one repairs the whole partition.
+    is_repaired = any(b"kept the batches after it" in data for file, data in after.items() if file.startswith(f"{name}/damaged/"))
+    check(not is_repaired or any(line.get("at_next_start") == "kept" for line in found), f"{name}: no repair was predicted")
     for line in found:
         if line.get("weight") != "damage":
             continue
         file = f"{name}/{line['file']}"
         was, now = before.get(file), after.get(file)
-        if line["at_next_start"] == "passed over":
+        if is_repaired:
+            held = line["file"] not in still
+        elif line["at_next_start"] == "passed over":
             held = now == was
         elif line["at_next_start"] == "removed":
             held = now is None

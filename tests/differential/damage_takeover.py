@@ -13,6 +13,7 @@ from confluent_kafka.admin import AdminClient, NewTopic  # noqa: E402
 import harness  # noqa: E402
 import takeover  # noqa: E402
 from harness import check, check_equal  # noqa: E402
+from record_batch import read_batches  # noqa: E402
 
 TOPIC = "hurt"
 
@@ -57,34 +58,35 @@ def main():
             cordwood.kill()
             logs = sorted(glob.glob(os.path.join(directory, "*.log")))
             check(len(logs) >= 4, f"there are several segments: {logs}")
-            flip(logs[1], 300_000)
+            with open(logs[1], "rb") as f:
+                lost = read_batches(f.read())[29].base_offset
+            flip(logs[1], 300_000)  # in the 30th batch
 
             cordwood.start()
-            served = takeover.read_all(cordwood, TOPIC, 0)
-            check_equal(len(served), 349, "records around the corrupt one")
-            check_equal(served, [record for record in whole if record in served], "records that are kept")
+            served = takeover.read_all(cordwood, TOPIC, 0, lost)
+            check_equal(served, whole[:lost] + whole[lost + 1:], "records around the corrupt one")
             before = kept(directory)
             saved = f"damaged/cut-000001/{os.path.basename(logs[1])}.from-"
             check(any(name.startswith(saved) for name in before), f"the corrupt batch is kept: {sorted(before)}")
             check("damaged/cut-000001/report.txt" in before, "there is a report")
             print(open(os.path.join(directory, "damaged/cut-000001/report.txt"), encoding="utf-8").read())
             produce(cordwood, len(served), 5)
-            served = takeover.read_all(cordwood, TOPIC, 0)
+            served = takeover.read_all(cordwood, TOPIC, 0, lost)
             check_equal(cordwood.stop(), 0, "exit code")
 
             kafka.start()
-            check_equal(takeover.read_all(kafka, TOPIC, 0), served, "records that Kafka serves")
+            check_equal(takeover.read_all(kafka, TOPIC, 0, lost), served, "records that Kafka serves")
             produce(kafka, len(served), 5)
             check_equal(kept(directory), before, "damaged/ while Kafka runs")
-            served = takeover.read_all(kafka, TOPIC, 0)
+            served = takeover.read_all(kafka, TOPIC, 0, lost)
             kafka.kill()
             kafka.start()
-            check_equal(takeover.read_all(kafka, TOPIC, 0), served, "records after Kafka was killed")
+            check_equal(takeover.read_all(kafka, TOPIC, 0, lost), served, "records after Kafka was killed")
             check_equal(kept(directory), before, "damaged/ after Kafka was killed")
             kafka.stop()
 
             cordwood.start()
-            check_equal(takeover.read_all(cordwood, TOPIC, 0), served, "records in Cordwood again")
+            check_equal(takeover.read_all(cordwood, TOPIC, 0, lost), served, "records in Cordwood again")
             check_equal(kept(directory), before, "damaged/ in the end")
             check_equal(cordwood.stop(), 0, "exit code")
 

@@ -124,7 +124,7 @@ def digest(records):
     return h.hexdigest()
 
 
-def read_all(broker, topic, partition):
+def read_all(broker, topic, partition, lost=None):
     consumer = Consumer({"bootstrap.servers": broker.address(), "group.id": "reader", "enable.auto.commit": False,
                          "enable.partition.eof": True, "check.crcs": True})
     consumer.assign([TopicPartition(topic, partition, 0)])
@@ -135,7 +135,7 @@ def read_all(broker, topic, partition):
         if message.error():
             check_equal(message.error().code(), KafkaError._PARTITION_EOF, f"reading {topic}-{partition}")
             break
-        check_equal(message.offset(), len(out), f"offset in {topic}-{partition}")
+        check_equal(message.offset(), len(out) + (lost is not None and len(out) >= lost), f"offset in {topic}-{partition}")
         out.append((message.key(), message.value()))
     consumer.close()
     return out

@@ -224,8 +224,15 @@ def test_an_abort_stays_hidden_when_its_segment_is_deleted(cordwood, golden, sta
         with wire.Connection(broker.port) as connection:
             assert wire.list_offset(connection, "g-txn", 0, -1)[0] == KAFKA_STORAGE_ERROR
             wire.create_topic(connection, "other", 1)
+        cordwood("backup", data, "saved", check=False)
         assert broker.stop() == 0
         assert "g-txn-0 is offline, and no record is deleted: offsets 61 to 78 are lost" in broker.output()
+        cordwood("restore", "saved", "restored")
+        for place in (data, "restored"):
+            assert "g-txn-0: would stay offline: offsets 61 to 78" in cordwood("explain", "start", place).stdout
+        cordwood("roll", data, "other")
+    found = json_lines(cordwood("find", data, "g-txn", "--committed", "--format", "json", check=False))
+    assert [record["offset"] for record in found if record["offset"] < 61] == [o for o in before if o < 61]
     for place in (data, data / "g-txn-0"):
         verified = cordwood("verify", place, check=False)
         assert verified.returncode == 1 and "offsets 61 to 78 (a transaction of producer 3" in verified.stdout

@@ -200,7 +200,7 @@ void PartitionTable::add(const metadata::TopicState& topic, PartitionId id, cons
   set_failed(name, !log);
   if (!log) {
     if (healer() != nullptr) healer()->on_failed_creation(name, topic.id, state, log.error());
-    if (!failed_creations_.emplace(name, is_new).second) return;
+    if (!failed_creations_.emplace(name, is_new).second || logs_.held_logs().lone_faults().waits.contains(name)) return;
     logger_.error("cannot create the log of {}: {}{}", name.to_string(), log.error().message(),
                   storage::is_shortage(log.error()) ? "; retrying every second" : "");
     return;

@@ -29,6 +29,7 @@
 #include "offline/replica/replica_faults.h"
 #include "remote_log/catalog/metadata_record.h"
 #include "storage/directory_files.h"
+#include "storage/health/lost_files.h"
 #include "storage/index/offset_index.h"
 #include "storage/index/time_index.h"
 #include "storage/manifest/log_manifest.h"
@@ -344,6 +345,20 @@ class Backup {
     return {};
   }
 
+  // The segments of a running broker are copied at other moments than its manifest. Only the log start holds for the
+  // copy, and the entries of the segments that the original has lost.
+  Result<void> list_only_lost_segments(const io::Path& original, const io::Path& copy) {
+    Offset from{0};
+    if (const auto entries = session_.files.list(original)) {
+      const std::set<Offset> segments = storage::offsets_of_files(*entries, storage::SegmentFileKind::log);
+      for (const storage::LostFile& lost : storage::compare_with_manifest(session_.files, original, segments)) {
+        if (lost.place != storage::LostFile::Place::middle) continue;
+        TRY(storage::unlist_segments(session_.files, copy, std::exchange(from, lost.end), lost.base));
+      }
+    }
+    return storage::unlist_segments(session_.files, copy, from, Offset{INT64_MAX});
+  }
+
   Result<void> do_task(Task& task) {
     const io::Path to = io::join(to_, task.name);
     Result<CopiedFile> done = Error{Errc::io, ""};
@@ -356,9 +371,8 @@ class Backup {
       done = copy_file(session_.files, task.from, to, task.is_active || task.is_closed ? task.size : kWholeFile);
     }
     if (done && data_.in_use() && io::file_name(to) == storage::kLogManifestFile) {
-      // The segments are copied at other moments, so only the log start holds for the copy.
       const auto mode = mode_for_copy(session_.files, to, CopyUse::backup);
-      TRY(storage::unlist_segments(session_.files, io::Path(io::parent_of(to)), Offset{0}, Offset{INT64_MAX}));
+      TRY(list_only_lost_segments(io::Path(io::parent_of(task.from)), io::Path(io::parent_of(to))));
       done = copy_file(session_.files, to, {}, kWholeFile);
       if (done) TRY(set_mode(to, mode));
     }

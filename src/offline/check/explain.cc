@@ -31,6 +31,7 @@
 #include "storage/log/retention.h"
 #include "storage/log/retention_preview.h"
 #include "storage/log/tiering/log_tiering.h"
+#include "storage/manager/held_logs.h"
 #include "storage/recovery/recovery_verdict.h"
 
 namespace cordwood::offline {
@@ -408,6 +409,15 @@ void explain_outcome(const Explaining& e, const broker::preflight::Findings& fin
   for (const broker::preflight::Finding& finding : findings) e.session.out.write(finding_as_text(finding));
 }
 
+std::optional<std::string> why_closed(const storage::HeldLogs& logs, const TopicPartition& partition) {
+  if (const auto held = logs.find(partition)) {
+    return "would be repaired from the other replicas: " + held->health().cause;
+  }
+  const auto waits = logs.lone_faults().waits;
+  if (waits.contains(partition)) return "would stay offline: " + waits.at(partition).problem;
+  return std::nullopt;
+}
+
 // A config file that the broker rejects does not hide the partitions: the trial only uses its settings for logs.
 Result<void> explain_start(const Explaining& e, const std::optional<std::string>& config_file,
                            const std::vector<const PartitionOnDisk*>& partitions) {
@@ -423,7 +433,16 @@ Result<void> explain_start(const Explaining& e, const std::optional<std::string>
     if (e.session.out.failed() || e.session.interrupted) break;
     const auto log = trial.logs()->find(partition->partition);
     const bool is_stray = log == nullptr || (partition->topic_id && log->topic_id() != partition->topic_id);
-    if (is_stray) {
+    const std::optional<std::string> why = log ? std::nullopt : why_closed(trial.logs()->held_logs(), partition->partition);
+    if (why && e.json) {
+      std::string out;
+      explain_line(out, "start", partition->partition).text("says", *why).end();
+      e.session.out.write(out);
+    } else if (why) {
+      std::string escaped;
+      append_escaped(escaped, as_bytes(*why));
+      e.session.out.print("{}: {}\n", partition->partition.to_string(), escaped);
+    } else if (is_stray) {
       e.session.out.print(
           "{}: not in the cluster's metadata, so the broker would rename it to a stray directory and "
           "not serve it\n",

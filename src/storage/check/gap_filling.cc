@@ -15,6 +15,7 @@
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
 #include "storage/index/txn_index_audit.h"
+#include "storage/manifest/log_manifest.h"
 #include "storage/segment/batch_scan.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -78,6 +79,13 @@ class GapFiller {
       const TxnIndexContent content = TRY(read_txn_index(fs_, io::join(directory_, file.name)));
       if (content.fault) corrupt_indexes_.insert(*name.offset);
       log_.aborted.insert(log_.aborted.end(), content.entries.begin(), content.entries.end());
+    }
+    const LogManifest manifest = read_log_manifest(fs_, directory_).value_or(LogManifest());
+    for (const auto& [base, verified] : manifest.txn_indexes) {
+      const Result<ByteVector> bytes =
+          io::read_file(fs_, io::join(directory_, segment_file_name(base, kTxnIndexSuffix)));
+      // The index may have grown since, but has then kept its first entries.
+      if (verified.checksum != 0 && (!bytes || bytes->empty())) corrupt_indexes_.insert(base);
     }
     std::ranges::stable_sort(log_.aborted, {}, &AbortedEntry::last_offset);
     log_.aborted.erase(std::ranges::unique(log_.aborted).begin(), log_.aborted.end());
@@ -200,7 +208,9 @@ class GapFiller {
     TRY(file->read_at(begins_file ? FilePosition{0} : std::prev(after)->end, bytes));
     const Result<BatchInfo> batch = describe_batch(bytes, FilePosition{0});
     if (!batch || batch->base_offset != first || batch->last_offset != end - OffsetDelta{1}) return false;
-    return batch->size.value != std::ssize(bytes) || bytes[kMarkerType] != std::byte{0};
+    if (batch->size.value != std::ssize(bytes)) return true;
+    // The type may be the very byte that is corrupt.
+    return std::exchange(bytes[kMarkerType], std::byte{0}) != std::byte{0} && !record::BatchView(bytes).crc_is_valid();
   }
 
   // --- markers ---

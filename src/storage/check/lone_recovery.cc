@@ -37,17 +37,13 @@ class LoneRecovery {
   }
 
   Result<void> run(RecoveryReport& report) {
-    if (kept_.empty() || may_have_remote_copy()) return {};
+    if (kept_.empty()) return {};
+    if (may_have_remote_copy()) return cut();
     for (const LostOffsets& lost : repair_.salvage.lost) {
-      if (lost.first > kept_.back().last_offset) break;
-      const recovery::Facts facts = TRY(facts_of(lost));
-      const recovery::Action action = recovery::plan(facts).action;
-      if (action == recovery::Action::accept_gap) continue;
-      // The load's cut would leave an earlier gap without its marker.
-      const bool needs_marker = !markers_.empty() && markers_.front().first_offset < suspicion_.cuts_from;
-      if (action != recovery::Action::cut || needs_marker) return unknown_outcome(lost);
-      suspicion_.must_cut = true;
-      return {};
+      if (!lost.end) continue;
+      const recovery::Action action = recovery::plan(TRY(facts_of(lost))).action;
+      if (action == recovery::Action::cut) return cut();
+      if (action != recovery::Action::accept_gap) return wait_for(lost);
     }
     // A missing segment may yet be put back, so its gap is left as it is unless a transaction needs a marker there.
     if (markers_.empty() && std::ranges::all_of(repair_.check.checked, &CheckedSegment::is_whole)) return {};
@@ -56,6 +52,17 @@ class LoneRecovery {
   }
 
  private:
+  // The load's cut would leave an earlier gap without its marker.
+  Result<void> cut() {
+    suspicion_.must_cut = true;
+    if (markers_.empty() || markers_.front().first_offset >= suspicion_.cuts_from) return {};
+    const Offset marker = markers_.front().first_offset;
+    for (const LostOffsets& lost : repair_.salvage.lost) {
+      if (lost.first <= marker && marker < lost.end) return wait_for(lost);
+    }
+    return wait_for({marker, next(marker)});
+  }
+
   // A gap in a closed segment would hide the records that remote storage has.
   bool may_have_remote_copy() const {
     const std::vector<SalvagedSegment>& segments = repair_.salvage.segments;
@@ -69,7 +76,8 @@ class LoneRecovery {
       return run.added->kind == AddedBatch::Kind::assumed_abort_marker && run.first_offset >= lost.first &&
              run.first_offset < lost.end;
     };
-    recovery::Copy ours{.tip = {0, next(kept_.back().last_offset)}};
+    // The repair ends a lost tail with an empty batch, so the log goes on after every gap.
+    recovery::Copy ours{.tip = {0, next(repair_.salvage.log_end)}};
     ours.samples[*lost.end] = {recovery::Sample::Kind::corrupt, lost.first, lost.first, *lost.end};
     recovery::Facts facts{.copies = {ours},
                           .missing = recovery::MissingRange{lost.first, *lost.end},
@@ -78,7 +86,8 @@ class LoneRecovery {
                           .flushed_end = suspicion_.cuts_from,
                           .is_alone = true,
                           .needs_unbroken_history = std::ranges::count(kStateTopics, repair_.partition.topic) > 0};
-    if (lost.first >= std::max(options_.recovery_point_checkpoint, suspicion_.cuts_from)) {
+    const bool is_unflushed = lost.first >= std::max(options_.recovery_point_checkpoint, suspicion_.cuts_from);
+    if (is_unflushed && lost.first < kept_.back().last_offset) {
       TRY(examine_torn_write(fs_, repair_.directory, bytes_of(lost), *facts.missing));
     }
     return facts;
@@ -94,7 +103,7 @@ class LoneRecovery {
     return {after->file, after->start, after->start};
   }
 
-  Error unknown_outcome(const LostOffsets& lost) const {
+  Error wait_for(const LostOffsets& lost) const {
     return {Errc::locked,
             fmt::format("offsets {} to {} are lost, and a transaction may have been aborted there. Stop the broker, "
                         "and restore the segment from a backup or run `cordwood repair {}`",
@@ -126,6 +135,12 @@ class LoneRecovery {
     if (const auto epochs = read_epoch_checkpoint(fs_, io::join(repair_.directory, kLeaderEpochCheckpoint)))
       settings.earlier_epochs = *epochs;
     TRY(carry_out(repair_, settings));
+    for (const SalvagedRun& marker : markers_) {
+      environment_.logger->warn(
+          "{}: wrote the lost {} marker of producer {} at offset {}, as the transaction index shows it",
+          repair_.partition.to_string(), marker.added->kind == AddedBatch::Kind::commit_marker ? "COMMIT" : "ABORT",
+          marker.added->producer_id, marker.first_offset);
+    }
     for (const LostOffsets& lost : repair_.salvage.lost) {
       if (!lost.end) continue;
       if (!report.unflushed_gap && lost.first >= options_.recovery_point_checkpoint) report.unflushed_gap = lost.first;

@@ -35,6 +35,7 @@ class LoneRecoveryTest : public testing::Test {
   Result<std::shared_ptr<PartitionLog>> open() {
     OpenOptions options = testing_support::small_segments(last_stop_);
     options.recover_alone = recover_alone;
+    options.config.remote_storage_enable = is_tiered_;
     return PartitionLog::open(world_.environment(), directory(), {topic_, PartitionId{0}}, options);
   }
 
@@ -80,6 +81,7 @@ class LoneRecoveryTest : public testing::Test {
 
   testing_support::World world_;
   std::string topic_ = "t";
+  bool is_tiered_ = false;
   StopKind last_stop_ = StopKind::unclean;
   std::vector<FilePosition> starts_;
   std::int64_t end_ = 0;
@@ -148,6 +150,49 @@ TEST_F(LoneRecoveryTest, WaitsIfAMissingSegmentMayHaveHeldAnAbortMarker) {
   for (const std::string_view suffix : kSegmentSuffixes)
     world_.fs->rename("/data/away" + std::string(suffix), file_of(4, suffix)).value();
   EXPECT_EQ(committed(), (Offsets{0, 1, 2, 5, 6, 7, 8}));
+}
+
+TEST_F(LoneRecoveryTest, AnAbortMarkerWhoseTypeIsCorruptIsNotTakenForACommit) {
+  write("tAtC");
+  overwrite(1, 69, {std::byte{1}});
+  world_.fs->remove_file(file_of(1, kTxnIndexSuffix)).value();
+  EXPECT_EQ(committed(), Offsets{});
+}
+
+TEST_F(LoneRecoveryTest, WaitsIfASegmentHasLostItsAbortMarkerAndItsIndex) {
+  last_stop_ = StopKind::clean;
+  write("..tAtC");
+  world_.fs->open(file_of(3), io::OpenMode::read_write).value()->truncate({starts_.at(3).value}).value();
+  world_.fs->remove_file(file_of(3, kTxnIndexSuffix)).value();
+  EXPECT_FALSE(open());
+}
+
+TEST_F(LoneRecoveryTest, DoesNotGuessAnAbortAtTheEndOfTheLog) {
+  last_stop_ = StopKind::clean;
+  write("...tC...");
+  const auto log = open().value();
+  log->roll().value();
+  log->close_cleanly().value();
+  for (const std::string_view suffix : kSegmentSuffixes) world_.fs->remove_file(file_of(4, suffix)).has_value();
+  EXPECT_FALSE(open());
+}
+
+TEST_F(LoneRecoveryTest, ATieredLogWaitsForAMissingMarkerToo) {
+  last_stop_ = StopKind::clean;
+  is_tiered_ = true;
+  write("...tA...tC");
+  for (const std::string_view suffix : kSegmentSuffixes) world_.fs->remove_file(file_of(4, suffix)).value();
+  EXPECT_FALSE(open());
+}
+
+TEST_F(LoneRecoveryTest, AnOpenLogServesNothingOnceTheSegmentOfAnAbortMarkerIsRemoved) {
+  last_stop_ = StopKind::clean;
+  write("...tA...tC");
+  const auto log = open().value();
+  log->set_high_watermark(log->log_end_offset());
+  for (const std::string_view suffix : kSegmentSuffixes) world_.fs->remove_file(file_of(4, suffix)).value();
+  for (int attempt = 0; attempt < 2; ++attempt)
+    EXPECT_FALSE(log->read({Offset{3}, ByteCount{1'000}, true, ReadLimit::last_stable}));
 }
 
 TEST_F(LoneRecoveryTest, ReportsAMissingSegmentWithoutTransactionsAndGoesOn) {

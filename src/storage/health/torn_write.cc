@@ -14,16 +14,25 @@ namespace cordwood::storage {
 namespace {
 
 constexpr int kMaxBatchesInFlight = 5;  // of an idempotent producer
+constexpr std::int64_t kSectorBytes = 512;
 constexpr int kMinUnwrittenZeros = 32;  // more than any batch header has in a row
 
-// A block that never reached the disk reads as zeros, or lies beyond the end of the file.
+// A sector that never reached the disk reads as zeros, or lies beyond the end of the file.
 Result<bool> looks_unwritten(const ByteSource& file, FilePosition file_end, const BadBytes& bad) {
   ByteVector bytes(static_cast<std::size_t>(std::min<std::int64_t>((bad.end - bad.start).value, 4 * MiB)));
   bytes.resize(TRY(file.read_at(bad.start, bytes)));
   if (bytes.size() < record::kMagicPrefix) return true;
   const Result<record::EntryPrefix> prefix = record::read_prefix(bytes);
   if (bad.end == file_end && prefix && bad.start + prefix->total_size() > file_end) return true;
-  return !std::ranges::search_n(bytes, kMinUnwrittenZeros, std::byte{0}).empty();
+  const auto are_zeros_before = [&](std::int64_t end) {
+    const auto first = bytes.begin() + std::max<std::int64_t>(end - kMinUnwrittenZeros, 0);
+    return std::all_of(first, bytes.begin() + end, [](std::byte byte) { return byte == std::byte{0}; });
+  };
+  for (std::int64_t end = kSectorBytes - (bad.start.value % kSectorBytes); end <= std::ssize(bytes);
+       end += kSectorBytes) {
+    if (end >= kMinUnwrittenZeros && are_zeros_before(end)) return true;
+  }
+  return are_zeros_before(record::kLogOverhead) || (bad.end == file_end && are_zeros_before(std::ssize(bytes)));
 }
 
 }  // namespace

@@ -231,4 +231,28 @@ Result<std::shared_ptr<PartitionLog>> HeldLogs::create(LogProvisioner::NewLog re
   return provisioner_.get_or_create(request);
 }
 
+HeldLogs::LoneFaults HeldLogs::lone_faults() const {
+  const MutexLock lock(mu_);
+  LoneFaults faults = lone_faults_;
+  // Its topic may have been deleted.
+  std::erase_if(faults.waits, [this](const auto& wait) { return !parts_.pending.find(wait.first); });
+  return faults;
+}
+
+void HeldLogs::note_lone_wait(const TopicPartition& partition, std::string problem) {
+  const MutexLock lock(mu_);
+  lone_faults_.waits[partition] = {env_.clock->now(), std::move(problem)};
+}
+
+// Any power cut can leave a torn tail, which need not have been acknowledged.
+void HeldLogs::note_lone_recovery(const RecoveryReport& report) {
+  const auto is_loss = [](const RecoveryVerdict& verdict) {
+    return verdict.file.ends_with(kLogSuffix) &&
+           (verdict.finding == RecoveryFinding::hole || verdict.finding == RecoveryFinding::missing);
+  };
+  if (std::ranges::none_of(report.verdicts, is_loss)) return;
+  const MutexLock lock(mu_);
+  ++lone_faults_.losses;
+}
+
 }  // namespace cordwood::storage

@@ -5,10 +5,13 @@
 // Event loops may call find().
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
+#include "base/mutex.h"
 #include "storage/manager/log_provisioner.h"
 #include "storage/manager/producer_settings.h"
 #include "storage/repair/held_log.h"
@@ -41,6 +44,19 @@ class HeldLogs {
   Offset cleaned_below(const PendingLog& pending) const;
   void on_opened(const RegisteredLog& entry) const;
 
+  // What the loads of logs without other replicas have found.
+  struct LoneFaults {
+    struct Wait {
+      TimestampMs since;
+      std::string problem;
+    };
+    std::map<TopicPartition, Wait> waits;  // for the operator
+    std::uint64_t losses = 0;
+  };
+  LoneFaults lone_faults() const;
+  void note_lone_wait(const TopicPartition& partition, std::string problem);
+  void note_lone_recovery(const RecoveryReport& report);
+
  private:
   std::shared_ptr<HeldLog> make_held(const PendingLog& pending, ReplicaHealth health, bool is_saved,
                                      std::optional<LeaderEpoch> max_epoch) const;
@@ -51,6 +67,8 @@ class HeldLogs {
   const LogProvisioner::Dependencies parts_;
   LogProvisioner& provisioner_;
   const ProducerSettings& producers_;
+  mutable Mutex mu_;
+  LoneFaults lone_faults_ GUARDED_BY(mu_);
 };
 
 }  // namespace cordwood::storage

@@ -188,7 +188,7 @@ class Planner {
     Offset end = facts_.committed_end;
     for (const Copy& copy : copies_) {
       if (copy.tip.epoch == ours().tip.epoch && range().to != kNoEnd) end = std::max(end, copy.high_watermark);
-      if (copy.tip.end <= cursor_) end = std::max(end, copy.high_watermark);
+      if (copy.tip.end <= cursor_ || copy.tip.epoch < 0) end = std::max(end, copy.high_watermark);
     }
     return end;
   }

@@ -150,7 +150,7 @@ class Loader {
     }
     if (options_.recover_alone != nullptr) {
       if (!clean()) suspicion_.cuts_from = first_unflushed_base(inventory);
-      if (!may_lack_head) TRY(check_lost_files(found));
+      TRY(check_lost_files(found, may_lack_head));
     }
     if (may_be_tiered_ && options_.guard == nullptr) {
       std::vector<Offset> bases;
@@ -216,18 +216,18 @@ class Loader {
   }
 
   // Only a gap between two segments can hide the marker of readable records.
-  Result<void> check_lost_files(const std::vector<io::DirectoryEntry>& entries) {
+  Result<void> check_lost_files(const std::vector<io::DirectoryEntry>& entries, bool may_lack_head) {
     const KnownStart known{.log_start = options_.log_start_checkpoint, .may_lack_head = true};
     bool has_gap = false;
     for (const LostFile& lost : find_lost_files(fs_, directory_, entries, known)) {
       has_gap = has_gap || lost.place == LostFile::Place::middle;
-      if (lost.kind == LostFile::Kind::lone_index) continue;
+      if (lost.kind == LostFile::Kind::lone_index || (may_lack_head && lost.place == LostFile::Place::start)) continue;
       // The manifest shows that it was flushed, whatever the checkpoint says.
       suspicion_.cuts_from = std::max(suspicion_.cuts_from, lost.end);
       note({.file = segment_file_name(lost.base, kLogSuffix),
             .finding = RecoveryFinding::missing,
             .action = RecoveryAction::passed_over,
-            .why = lost.describe() + ". If you have a copy, stop the broker and put it back"});
+            .why = lost.describe() + ". If you have a copy, stop the broker, put it back and run `cordwood verify`"});
     }
     return has_gap ? stop_for_recovery() : Result<void>();
   }

@@ -237,7 +237,8 @@ void LogRepairer::report_problem(const Round& round, ReplicaCondition condition,
   const DurationMs quiet_for =
       kQuietRepairWait +
       (round.log->health().has_evidence() ? DurationMs{0} : context_.config.broker_session_timeout_ms);
-  const bool is_quiet = condition == ReplicaCondition::waiting && now - *job.stuck_since < to_ns(quiet_for);
+  const bool may_end = condition == ReplicaCondition::waiting || job.history.allows_unclean_election;
+  const bool is_quiet = may_end && now - *job.stuck_since < to_ns(quiet_for);
   if (is_quiet || std::exchange(job.logged_problem, problem) == problem) return;
   Logger& logger = *context_.environment.logger;
   const TopicPartition& name = round.partition;

@@ -259,7 +259,6 @@ class RepairAttempt : public std::enable_shared_from_this<RepairAttempt> {
     outcome.text += cursor() < step.offset ? fmt::format("the committed records at offsets {} to {} are lost", cursor(),
                                                          step.offset.value - 1)
                                            : fmt::format("any records from offset {} on are given up", cursor());
-    if (!facts_.accepts_loss) outcome.text += ". They had not been flushed, as happens in a power cut";
     return outcome;
   }
 
@@ -305,7 +304,7 @@ class RepairAttempt : public std::enable_shared_from_this<RepairAttempt> {
                                 step.reason == WaitReason::rival_batches || step.reason == WaitReason::unknown_outcome;
     return {.kind = needs_operator ? RepairOutcome::Kind::needs_operator : RepairOutcome::Kind::must_wait,
             .text = explain(step),
-            .names_remedy = step.reason == WaitReason::unknown_outcome,
+            .names_remedy = step.reason == WaitReason::unknown_outcome || step.reason == WaitReason::no_leader,
             .has_failed_read = std::ranges::any_of(facts_.copies, &recovery::Copy::has_failed)};
   }
 
@@ -318,8 +317,10 @@ class RepairAttempt : public std::enable_shared_from_this<RepairAttempt> {
         return fmt::format("the log ends at offset {}, another replica may have more, and {}", start_.cursor,
                            *step_.peers.silence);
       case WaitReason::no_leader:
-        return fmt::format("offset {} is missing, no other replica is known to have it, and none of them leads",
-                           step.offset);
+        return fmt::format(
+            "offset {} is missing, and no replica leads. Do what the logs of the other brokers say. If they say "
+            "nothing, run `cordwood recover-partition`",
+            step.offset);
       case WaitReason::corrupt_peer:
         return fmt::format("{} has records beyond offset {}, but its log is corrupt", peer(step.copy).name(),
                            step.offset);

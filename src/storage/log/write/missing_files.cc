@@ -9,6 +9,7 @@
 #include "record/builder.h"
 #include "storage/directory_files.h"
 #include "storage/health/log_integrity.h"
+#include "storage/index/txn_index_audit.h"
 #include "storage/segment/open_files.h"
 #include "storage/segment/segment_file_name.h"
 
@@ -21,6 +22,12 @@ ByteVector empty_batch_at(Offset offset, std::optional<LeaderEpoch> epoch) {
   builder.add(kNoTimestamp, {}, {});
   const ByteVector batch = builder.build();
   return record::make_empty_batch(record::BatchView(batch).header());
+}
+
+bool may_begin_in_transaction(const LogContext& context, const Segment& segment) {
+  const auto producers = read_sound_snapshot(context.fs(), context.directory(), segment.base_offset());
+  const auto is_open = [](const ProducerEntry& producer) { return producer.current_txn_first_offset.has_value(); };
+  return !producers || !*producers || std::ranges::any_of(**producers, is_open);
 }
 
 }  // namespace
@@ -48,6 +55,14 @@ Result<bool> MissingFiles::replace_if_lost(SegmentList& list, std::size_t index)
         "{}: {} was removed while the broker ran. Consumers skip offsets {} to {} until their remote copy has been "
         "verified, which happens within remote.log.manager.task.interval.ms",
         context_.partition().to_string(), segment.path_of(kLogSuffix), segment.base_offset(), last_offset);
+  } else if (index > 0 && segment.has_txn_index() && !stand_in->has_txn_index() &&
+             may_begin_in_transaction(context_, segment)) {
+    Error gone{Errc::not_found,
+               fmt::format("{} was removed while the broker ran, and may have had the ABORT marker of earlier records. "
+                           "Stop the broker, and put the segment back or run `cordwood repair`",
+                           segment.path_of(kLogSuffix))};
+    context_.lifecycle().fail(gone);
+    return gone;
   } else {
     context_.logger().error(
         "{}: {} was removed while the broker ran. Offsets {} to {} are lost, and consumers skip them. If "

@@ -229,7 +229,9 @@ Result<std::optional<RegisteredLog>> LogLoadScheduler::open_unless_stray(Pending
   if (!callbacks_.cuts_like_kafka) options.recover_alone = recover_alone;
   if (hooks_.delete_file) options.delete_later = &hooks_.delete_file;
   if (callbacks_.replicated_epoch) return std::optional<RegisteredLog>(TRY(open_replica(pending, options)));
-  return std::optional<RegisteredLog>(TRY(open_pending_log(env_, pending, options)));
+  RegisteredLog entry = TRY(open_pending_log(env_, pending, options));
+  if (deps_.held != nullptr) deps_.held->note_lone_recovery(entry.log->recovery());
+  return std::optional(std::move(entry));
 }
 
 Result<RegisteredLog> LogLoadScheduler::open_replica(PendingLog& pending, OpenOptions options) {
@@ -242,6 +244,7 @@ Result<RegisteredLog> LogLoadScheduler::open_replica(PendingLog& pending, OpenOp
   const std::optional<LeaderEpoch> epoch = callbacks_.replicated_epoch(pending.partition);
   if (!epoch) {
     RegisteredLog entry = TRY(open_pending_log(env_, pending, options));
+    deps_.held->note_lone_recovery(entry.log->recovery());
     health.add({.compacted_below = deps_.held->cleaned_below(pending)});
     health.clear_faults();
     entry.log->integrity().set_health(health);
@@ -283,8 +286,9 @@ bool LogLoadScheduler::commit(const PendingLogPtr& pending, const std::optional<
 void LogLoadScheduler::give_up(PendingLog& pending, const Error& why) {
   if (why.code == Errc::io || why.code == Errc::no_space) {
     deps_.directories.mark_offline(pending.directory, why);
-  } else if (why.code == Errc::locked && callbacks_.loaded_late) {
-    // It waits for the operator, and the broker serves the other logs.
+  } else if (why.code == Errc::locked) {
+    // It waits for the operator, and the other logs can be used.
+    if (deps_.held != nullptr) deps_.held->note_lone_wait(pending.partition, why.what);
     env_.logger->error("{} is offline, and no record is deleted: {}", pending.partition.to_string(), why.what);
   } else if (!deps_.directories.is_offline(pending.directory)) {
     {
