@@ -48,7 +48,7 @@ class LoadingTest : public ::testing::Test {
   void crash_and_hold_up(const std::string& directory) {
     for (const auto& log : broker_->logs().all()) ASSERT_TRUE(log->flush().has_value());
     broker_.start_options.loading_grace = DurationMs{0};
-    broker_.close_gate_for_start("/" + directory + "/0");
+    broker_.close_gate_for_start("/" + directory + "/leader-epoch-checkpoint");
     broker_.crash();
     // The start does not wait for other large logs either.
     for (int i = 0; i < 10'000 && broker_->partitions().loading() > 1; ++i) pause(1);

@@ -21,6 +21,7 @@
 #include "storage/directory_files.h"
 #include "storage/index/index_builder.h"
 #include "storage/manager/log_manager.h"
+#include "storage/manifest/log_manifest.h"
 
 namespace cordwood::golden {
 namespace {
@@ -61,7 +62,7 @@ Files files_in_memory(io::FileSystem& fs, const io::Path& directory = kLogDir) {
     const io::Path path = io::join(directory, entry.name);
     if (entry.kind == io::DirectoryEntry::Kind::directory) {
       files.merge(files_in_memory(fs, path));
-    } else {
+    } else if (entry.name != storage::kLogManifestFile) {
       const ByteVector bytes = io::read_file(fs, path).value();
       files[path.substr(std::string_view(kLogDir).size() + 1)] = std::string(as_text(bytes));
     }
@@ -192,6 +193,7 @@ struct Opened {
     manager = storage::LogManager::open({&fs, &clock, &random, &logger}, options).value();
     storage::LogManager::LoadCallbacks callbacks;
     callbacks.config_of = [config = to_log_config(expected.topic_config)](const std::string&) { return config; };
+    callbacks.cuts_like_kafka = true;
     manager->load(callbacks).value();
     log = manager->find({expected.topic, PartitionId{expected.partition}});
   }

@@ -120,8 +120,7 @@ def test_the_metadata_names_the_requested_directory(start_broker, disks):
     assert not list(disks[0].glob("t-*"))
 
 
-def test_a_relative_directory_is_described_by_its_absolute_path(start_broker, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
+def test_a_relative_directory_is_described_by_its_absolute_path(start_broker, tmp_path):
     with connect(start_broker("relative").port) as client:
         [described] = client.call("DescribeLogDirs", 5, topics=None)["results"]
     assert described["log_dir"] == str(tmp_path.resolve() / "relative")

@@ -333,7 +333,9 @@ def cut_closed_segment(partition):
 
 def test_a_start_or_a_tool_truncates_only_its_own_name_of_a_shared_segment(data, start_broker, cordwood, tmp_path):
     skip_with_reflinks(tmp_path)
-    disk_faults.flip(data / "orders-0", 3)
+    # A start would keep any intact batch after the first corrupt one.
+    for offset in range(3, 12):
+        disk_faults.flip(data / "orders-0", offset)
     segment, _ = disk_faults.locate(data / "orders-0", 3)
     with unchanged(data), BrokerProcess(tmp_path, "--ephemeral", "--from", data) as killed:
         killed.kill()

@@ -118,6 +118,7 @@ def test_deleted_middle_segment_is_an_error_until_it_is_repaired(data, cordwood)
 
 
 def test_gap_below_the_cleaner_offset_is_a_note(data, cordwood):
+    (data / "orders-0/cordwood-manifest.deleted").unlink()  # As Kafka does before it compacts.
     remove_segment(data / "orders-0", 1)
     (data / "cleaner-offset-checkpoint").write_text("0\n1\norders 0 2\n")
     assert "orders-0: missing, offsets 1 to 1" in cordwood("verify", data).stdout

@@ -249,7 +249,7 @@ TEST_F(LookUpTest, DeletedRecordsStayDeletedAfterARestart) {
 }
 
 TEST_F(LookUpTest, DeleteRecordsWhoseCheckpointFailsSaysSo) {
-  broker_.faults().arm({.counted = io::FileCall::rename, .fail_at = 1});
+  broker_.faults().arm({.counted = io::FileCall::rename, .fail_at = 1, .repeat = io::Fault::Repeat::from_then_on});
   EXPECT_EQ(delete_records("log", 3).first, ErrorCode::KAFKA_STORAGE_ERROR);
 }
 

@@ -11,6 +11,7 @@
 #include "base/io_pool.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
+#include "broker/configs/log/cordoned_dirs.h"
 #include "broker/handlers/api_table.h"
 #include "broker/metadata/topic_name.h"
 #include "broker/replication/partition_locator.h"
@@ -26,7 +27,7 @@ using protocol::ErrorCode;
 
 // A directory that was configured by a relative path has an absolute one too.
 bool names(Broker& broker, const std::string& path, const io::Path& directory) {
-  if (path == directory) return true;
+  if (path == directory || path == configs::described_log_dir(directory)) return true;
   if (!path.starts_with('/') || directory.starts_with('/')) return false;
   Result<io::Path> canonical = broker.environment().fs->canonical(directory);
   return canonical && *canonical == path;

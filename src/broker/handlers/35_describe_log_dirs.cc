@@ -13,6 +13,7 @@
 #include "broker/api/bounded_response.h"
 #include "broker/authorizer.h"
 #include "broker/broker.h"
+#include "broker/configs/log/cordoned_dirs.h"
 #include "broker/handlers/api_table.h"
 #include "broker/metadata/features.h"
 #include "broker/request_meter.h"
@@ -88,10 +89,7 @@ void describe(Broker& broker, const DescribeLogDirsRequest& request, DescribeLog
   for (std::size_t index = 0; index < directories.size(); ++index) {
     const storage::LogDirectory& directory = directories[index];
     auto& result = response.results.emplace_back();
-    // Kafka reports absolute paths. AlterReplicaLogDirs accepts this spelling.
-    const auto absolute =
-        directory.path.starts_with('/') ? directory.path : broker.environment().fs->canonical(directory.path);
-    result.log_dir = absolute ? *absolute : directory.path;
+    result.log_dir = configs::described_log_dir(directory.path);
     if (directory.offline) {
       result.error_code = ErrorCode::KAFKA_STORAGE_ERROR;
       continue;

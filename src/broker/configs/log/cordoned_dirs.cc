@@ -14,10 +14,17 @@ namespace {
 constexpr std::string_view kAllLogDirs = "*";
 
 std::filesystem::path normalized_log_dir(const std::string& path) {
-  return std::filesystem::path(path + "/").lexically_normal();
+  return std::filesystem::path(described_log_dir(path) + "/").lexically_normal();
 }
 
 }  // namespace
+
+std::string described_log_dir(const std::string& path) {
+  if (path.starts_with('/')) return path;
+  std::error_code error;
+  const std::filesystem::path absolute = std::filesystem::absolute(path, error);
+  return error ? path : absolute.lexically_normal().string();
+}
 
 std::vector<std::string> cordoned_log_dirs(const Config& config, const metadata::Image& image) {
   const ConfigValue value = effective_broker_value(config, image, kCordonedLogDirsKey).value_or(ConfigValue{});
@@ -38,7 +45,9 @@ std::optional<std::string> check_cordoned_log_dirs(const Config& config, std::st
     return "When cordoned.log.dirs is set to *, it must not contain other values";
   }
   std::vector<std::string> missing = list->items;
-  std::erase_if(missing, [&](const std::string& path) { return std::ranges::count(config.log_dirs, path) > 0; });
+  std::erase_if(missing, [&](const std::string& path) {
+    return std::ranges::count(config.log_dirs, path) + std::ranges::count(config.log_dirs, path, described_log_dir) > 0;
+  });
   if (missing.empty() || config.log_dirs.empty()) return std::nullopt;
   return fmt::format("All entries in cordoned.log.dirs must be present in log.dirs or log.dir. Missing entries : {}",
                      fmt::join(missing, ", "));

@@ -23,4 +23,7 @@ std::vector<std::string> cordoned_log_dirs(const Config& config, const metadata:
 // the broker knows them.
 std::optional<std::string> check_cordoned_log_dirs(const Config& config, std::string_view value);
 
+// The absolute path that DescribeLogDirs reports for an entry of log.dirs. Requests may use either spelling.
+std::string described_log_dir(const std::string& path);
+
 }  // namespace cordwood::broker::configs
