@@ -142,15 +142,24 @@ storage::ReplicaHealth find_doubtful_epochs(io::FileSystem& fs, const io::Path& 
                                             const storage::PartitionCheck& check, const storage::ReplicaHealth& known,
                                             std::optional<LeaderEpoch> leader_epoch) {
   storage::ReplicaHealth faults;
+  const auto epochs = storage::read_epoch_checkpoint(fs, io::join(directory, storage::kLeaderEpochCheckpoint));
+  // A replica that has been held since a crash has not recovered its last entries, even after a clean shutdown.
+  const auto agrees_with_file = [&](const storage::EpochEntry& seen) {
+    const auto entry = std::ranges::lower_bound(*epochs, seen.epoch, {}, &storage::EpochEntry::epoch);
+    return entry == epochs->end() || entry == epochs->begin() ||
+           (entry->epoch == seen.epoch && entry->start_offset <= seen.start_offset);
+  };
+  const bool is_file_behind =
+      !known.is_intact() && leader_epoch && epochs && std::ranges::all_of(check.epochs, agrees_with_file);
   for (const storage::CheckFinding& finding : check.findings) {
-    if (finding.file != storage::kLeaderEpochCheckpoint || finding.finding != storage::RecoveryFinding::wrong_entries)
+    if (is_file_behind || finding.file != storage::kLeaderEpochCheckpoint ||
+        finding.finding != storage::RecoveryFinding::wrong_entries)
       continue;
     for (const storage::CheckedSegment& segment : check.checked) {
       faults.add({.suspect_offsets = {segment.base}, .cause = storage::describe(finding, storage::Describe::finding)});
     }
   }
   // After a crash, a recovery would put this epoch into the file, and the broker would then believe it.
-  const auto epochs = storage::read_epoch_checkpoint(fs, io::join(directory, storage::kLeaderEpochCheckpoint));
   if (leader_epoch && epochs && !epochs->empty()) leader_epoch = std::max(*leader_epoch, epochs->back().epoch);
   for (const storage::EpochEntry& entry : check.epochs) {
     if (!leader_epoch || entry.epoch <= *leader_epoch || entry.start_offset < known.unordered_below) continue;

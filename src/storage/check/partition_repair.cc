@@ -8,6 +8,7 @@
 #include "storage/check/finished_directory.h"
 #include "storage/checkpoint_file.h"
 #include "storage/directory_files.h"
+#include "storage/health/replica_health.h"
 #include "storage/index/index_builder.h"
 #include "storage/index/txn_index_audit.h"
 #include "storage/manifest/log_manifest.h"
@@ -66,6 +67,7 @@ class Repairer {
 
   Result<Repaired> run() {
     if (!plan_.half_done.empty()) TRY(finish_cleaning());
+    const std::vector<EpochEntry> later_epochs = epochs_of_lost_end();
     TRY(keep_originals());
     TRY(write_logs());
     for (const std::string& name : plan_.set_aside) {
@@ -74,10 +76,32 @@ class Repairer {
     TRY(write_transaction_indexes());
     TRY(replace_logs());
     TRY(unlist_segments(fs_, directory_, Offset{0}, Offset{INT64_MAX}));
-    return make_anew();
+    Repaired repaired = TRY(make_anew());
+    if (!later_epochs.empty()) TRY(append_epochs(later_epochs));
+    return repaired;
   }
 
  private:
+  // Opening the log drops them, but a replica needs them to tell its lost end from a history that was given up.
+  std::vector<EpochEntry> epochs_of_lost_end() {
+    const Result<ReplicaHealth> health = read_replica_health(fs_, directory_);
+    if (!health || !health->is_short) return {};
+    auto epochs = read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint));
+    if (!epochs) return {};
+    std::erase_if(*epochs, [&](const EpochEntry& entry) { return entry.start_offset < plan_.salvage.log_end; });
+    return *epochs;
+  }
+
+  Result<void> append_epochs(const std::vector<EpochEntry>& later) {
+    const io::Path path = io::join(directory_, kLeaderEpochCheckpoint);
+    std::vector<EpochEntry> epochs = TRY(read_epoch_checkpoint(fs_, path));
+    for (const EpochEntry& entry : later) {
+      if (epochs.empty() || (epochs.back().epoch < entry.epoch && epochs.back().start_offset < entry.start_offset))
+        epochs.push_back(entry);
+    }
+    return write_epoch_checkpoint(fs_, path, epochs);
+  }
+
   bool is_made_anew(const std::string& name) const { return std::ranges::binary_search(plan_.made_anew, name); }
 
   // The old segments and the one that takes their place may have the same name: what is there before has a folder of

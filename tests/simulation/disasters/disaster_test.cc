@@ -170,6 +170,7 @@ class DisasterRun {
     if (kind == 0) file->write_at({batch.end() - 1}, ByteVector{batch.bytes.back() ^ std::byte{4}}).value();
     if (kind == 1) file->write_at({batch.position}, ByteVector(batch.bytes.size())).value();
     if (kind == 2) file->truncate({batch.position + (std::int64_t{30} * below(2))}).value();
+    file->sync().value();  // The next power cut must not undo the fault.
     for (const char* suffix : {".log", ".index", ".timeindex", ".txnindex"}) {
       if (kind == 3) disk(node).remove_file(stem + suffix).has_value();
     }

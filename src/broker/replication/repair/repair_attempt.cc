@@ -253,7 +253,8 @@ class RepairAttempt : public std::enable_shared_from_this<RepairAttempt> {
     }
     TRY(log_.clear_short());
     const bool gives_up_peer = facts_.accepts_loss && facts_.has_evidence && step_.peers.silence;
-    if (cursor() >= step.offset && !gives_up_peer) return outcome;
+    // A follower's high watermark lags, so a flushed record beyond it may have been acknowledged.
+    if (cursor() >= std::max(step.offset, facts_.flushed_end) && !gives_up_peer) return outcome;
     outcome.kind = RepairOutcome::Kind::lost;
     if (!outcome.text.empty()) outcome.text += "; ";
     outcome.text += cursor() < step.offset ? fmt::format("the committed records at offsets {} to {} are lost", cursor(),
