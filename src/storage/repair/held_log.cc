@@ -571,8 +571,10 @@ Result<void> HeldLog::note_lost_end() {
 // The producer snapshots above `outdated_from` describe records that are gone. So does the whole epoch file if it is 0.
 Result<void> HeldLog::install(std::set<Offset> replaced, std::optional<Offset> outdated_from) {
   std::vector<std::string> outdated;
-  // After a cut, it is the evidence of what the log had.
-  if (outdated_from == Offset{0} && (staged_->replaces_all || staged_->to > Offset{0}))
+  // The epochs are the evidence of what the log had, so they stay unless they lack the new first batch.
+  const auto epochs = read_epoch_checkpoint(fs_, io::join(directory_, kLeaderEpochCheckpoint));
+  const bool lacks_start = !epochs || epochs->empty() || epochs->front().start_offset > Offset{0};
+  if (outdated_from == Offset{0} && (staged_->replaces_all || (staged_->to > Offset{0} && lacks_start)))
     outdated = {kLeaderEpochCheckpoint, kRemoteEpochCheckpoint};
   for (const io::DirectoryEntry& entry : TRY(fs_.list(directory_))) {
     const SegmentFileName name = parse_segment_file_name(entry.name);
