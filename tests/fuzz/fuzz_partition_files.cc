@@ -80,7 +80,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!plan.is_needed()) return 0;
   storage::RepairSettings settings;
   settings.environment = {.fs = &fs, .clock = &clock, .random = &random, .logger = &logger};
-  settings.quarantine = "/data.quarantine/000001/t-0";
+  settings.quarantine = [&](std::string_view, const std::vector<std::string>& names) {
+    for (const std::string& name : names) CHECK(fs.exists(io::join(kDirectory, name)).value(), "{} is gone before it is saved", name);
+    return Result<void>();
+  };
   const storage::Repaired repaired = storage::carry_out(plan, settings).value();
   std::int64_t batches = 0;
   for (const storage::SalvagedSegment& segment : plan.salvage.segments) {
