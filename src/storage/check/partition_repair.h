@@ -1,4 +1,4 @@
-// storage/check/partition_repair.h — one partition directory mended: the plan, as a value, and carrying it out.
+// storage/check/partition_repair.h — plans the repair of one partition directory, and carries it out.
 //
 // Batches that can be read keep their bytes and offsets (storage/check/salvage.h has the choice); everything else in the directory
 // is made anew from them by the broker's own code. The order is that of what must not be lost: copies of all that changes are
